@@ -3,6 +3,7 @@
 The parts speed, standalone, slow_syncs, slow_reads, small_memory and footprint take under 30 minutes. The others run only with --only,
 and take over two hours in all. Some points of speed run only with --only, --points or --aims.
 With --only, speed includes the long section `collections`, and scale includes `snapshot`. --only also takes these two alone.
+Where no memory cgroup can be made, small_memory is left out, unless --only names it.
 The summary is saved after each point or part.
 
 Exit code: 0; 1 when something could not be measured; 2 when --check is given and a must is missed.
@@ -128,6 +129,7 @@ def parse_options(argv=None):
     parser.add_argument("--duration", type=_at_least(1), help=f"seconds for each system in {_defaults(disk_parts.SECONDS)}")
     options = parser.parse_args(argv)
     options.left_out = set() if options.only or options.points or options.aims else points.ON_REQUEST
+    options.named_parts = options.only or ()
     if options.only:
         options.only = _with_sections(options)
     else:

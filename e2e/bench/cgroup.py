@@ -8,6 +8,13 @@ import shlex
 from collections.abc import Iterator
 
 from e2e.bench.clients import NotMeasured
+from e2e.bench.systems import wait_for
+
+_EMPTY_TIMEOUT_S = 30
+
+
+class Unavailable(NotMeasured):
+    """This machine does not permit a memory cgroup."""
 
 
 @dataclasses.dataclass(frozen=True)
@@ -57,13 +64,19 @@ def own_group(groups: str, mounts: str) -> MemoryGroup:
         fits = right[0] == "cgroup2" if version == 2 else right[0] == "cgroup" and "memory" in right[-1].split(",")
         if fits and pathlib.Path(path).is_relative_to(root):
             return MemoryGroup(mount_point / pathlib.Path(path).relative_to(root), version)
-    raise NotMeasured("cannot make a memory cgroup: the benchmark's own cgroup is not mounted")
+    raise Unavailable("cannot make a memory cgroup: the benchmark's own cgroup is not mounted")
+
+
+def remove(path: pathlib.Path) -> None:
+    """Servers outlive a killed kdbctl for a moment, and the kernel removes only an empty group."""
+    wait_for(f"the processes in {path} end", lambda: not (path / "cgroup.procs").read_text().strip(), _EMPTY_TIMEOUT_S)
+    path.rmdir()
 
 
 def _child(parent: pathlib.Path, name: str, undo: contextlib.ExitStack) -> pathlib.Path:
     path = parent / f"kdb-bench-{os.getpid()}-{name}"
     path.mkdir()
-    undo.callback(path.rmdir)
+    undo.callback(remove, path)
     return path
 
 
@@ -82,7 +95,7 @@ def _enable_limits_below(own: pathlib.Path, undo: contextlib.ExitStack) -> None:
 
 @contextlib.contextmanager
 def limited(mib: int, proc: pathlib.Path = pathlib.Path("/proc/self")) -> Iterator[MemoryGroup]:
-    """The group's processes must end within the block. Raises NotMeasured if this machine does not permit a group."""
+    """The group's processes must end within the block. Raises Unavailable if this machine does not permit a group."""
     own = own_group((proc / "cgroup").read_text(), (proc / "mountinfo").read_text())
     with contextlib.ExitStack() as undo:
         try:
@@ -91,5 +104,5 @@ def limited(mib: int, proc: pathlib.Path = pathlib.Path("/proc/self")) -> Iterat
             group = MemoryGroup(_child(own.path, "servers", undo), own.version)
             group.set_limit(mib)
         except OSError as error:
-            raise NotMeasured(f"cannot make a memory cgroup beneath {own.path}: {error}") from error
+            raise Unavailable(f"cannot make a memory cgroup beneath {own.path}: {error}") from error
         yield group

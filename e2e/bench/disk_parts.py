@@ -60,7 +60,12 @@ class Parts:
 
     def small_memory(self) -> Results:
         """The limit holds for all processes of the standalone, as in a container."""
-        yield from self._under_limit("small_memory", "kdbctl", Standalone)
+        def standalone(directory: pathlib.Path, port: int, build: pathlib.Path, name: str) -> Standalone:
+            node = Standalone(directory, port, build, name)
+            node.env = {"KDB_MEMORY_LIMIT": f"{_LIMIT_MIB['small_memory']}MiB"}
+            return node
+
+        yield from self._under_limit("small_memory", "kdbctl", standalone)
 
     def compactions(self) -> Results:
         """The limit holds for the kv server, as in a pod. The proxy only has a pod's sizes."""
@@ -151,6 +156,9 @@ class Parts:
                 directory.with_suffix(".csv").write_text(mixed_report.timeline_csv(run))
                 yield {name: run | {"gigabytes": gigabytes, "limit_mib": limit_mib}}, [f"{part}, {name}: {text}" for text in mixed_report.faults(run)]
             except (NotMeasured, OSError) as error:
+                if isinstance(error, cgroup.Unavailable) and part not in options.named_parts:
+                    self.say(f"{part} is left out: {error}")
+                    return
                 yield self._failure(f"{part}, {name}: {error}")
             finally:
                 _remove_data(directory)

@@ -19,9 +19,13 @@ def _entries(run: Run) -> float | None:
     return ratio(run["processes"][run["leader"]].get("entries"), run["all_ops"])
 
 
+def _all_processes_us(run: Run) -> float | None:
+    return ratio(1e6 * sum(process["cpu_s"] for process in run["processes"].values()), run["all_ops"])
+
+
 # Part -> its caption, and its columns.
 _PARTS: dict[str, tuple[str, dict[str, Figure]]] = {
-    "standalone": ("The standalone", {"ops/s": _RATE, "p99 ms": itemgetter("p99_ms"), "CPU µs": leader_us}),
+    "standalone": ("The standalone", {"ops/s": _RATE, "p99 ms": itemgetter("p99_ms"), "CPU µs": _all_processes_us}),
     "slow_syncs": (f"Syncs of {slow_points.SYNC_MS} ms",
                    {"ops/s": _RATE, "p50 ms": _P50, "p99 ms": itemgetter("p99_ms"), "log entries each": _entries, "CPU µs": leader_us}),
     "slow_reads": (f"Reads of {slow_points.READ_MS} ms, one replica",

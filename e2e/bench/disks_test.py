@@ -7,9 +7,8 @@ import types
 import unittest
 import unittest.mock
 
-from e2e.bench import bulk, cgroup, mixed_report, report
-from e2e.bench.clients import NotMeasured
-from e2e.bench.page_test import made_up
+from e2e.bench import bench, bulk, cgroup, disk_parts, mixed_report, report, systems
+from e2e.bench.page_test import made_up, repeats
 from e2e.harness.redis_client import decode
 
 
@@ -27,6 +26,11 @@ class ReportTest(unittest.TestCase):
         self.expect("ops/s over Kvrocks | 0.25 | 2 | >= 1.5: pass |", "a cached GET's p99 in ms | 40 | 2 | <= 5: pass |",
                     "p50 over Redis | 2.8 | 1.7 | <= 1.6: FAIL |", "log entries a job | 3 | 1.1 | <= 1.2: pass |",
                     "| cold GET c=50 | the older build | 10 | 1 | 1 | 40 | 500 | 8.00x |")
+
+    def test_the_standalone_counts_the_cpu_of_all_processes(self) -> None:
+        runs = repeats(1, p99_ms=2, all_ops=1e6, processes={"kv-0": {"cpu_s": 4}, "proxy": {"cpu_s": 3}})
+        self.summary["standalone"] = {"point": {"kdb": runs}}
+        self.expect("| point | ERaftKDB | 1 | 2 | 7 |")
 
     def test_a_missing_peer_gives_no_verdict(self) -> None:
         del self.summary["slow_reads"]["cold GET c=50"]["kvrocks"]
@@ -67,6 +71,13 @@ class BulkTest(unittest.TestCase):
         self.assertEqual((sorted(keys), figures["errors"]), ([b"key:%012d" % n for n in range(2001)], 1))
 
 
+class ErrorsTest(unittest.TestCase):
+    def test_errors_of_all_proxies_count(self) -> None:
+        self.enterContext(unittest.mock.patch.object(systems, "Cluster")).return_value.processes.return_value = [{"admin": "a"}, {"admin": "b"}]
+        self.enterContext(unittest.mock.patch.object(systems, "metrics", return_value={"kdb_proxy_error_replies_total": 3}))
+        self.assertEqual(systems.Kdb("unused", 0, None, proxies=2).errors(), 6)
+
+
 class CgroupTest(unittest.TestCase):
     MOUNTS = ("1 0 0:1 / /cg/unified rw - cgroup2 cgroup2 rw\n2 0 0:2 / /cg/cpu rw - cgroup cgroup rw,cpu\n"
               "3 0 0:3 /box /cg/memory rw shared:1 - cgroup cgroup rw,memory\n")
@@ -81,7 +92,7 @@ class CgroupTest(unittest.TestCase):
     def test_the_own_group_of_each_version(self) -> None:
         for groups, path, version in (("4:memory:/box/a\n0::/b\n", "/cg/memory/a", 1), ("0::/b\n", "/cg/unified/b", 2)):
             self.assertEqual(cgroup.own_group(groups, self.MOUNTS), cgroup.MemoryGroup(pathlib.Path(path), version))
-        with self.assertRaisesRegex(NotMeasured, "not mounted"):
+        with self.assertRaisesRegex(cgroup.Unavailable, "not mounted"):
             cgroup.own_group("4:memory:/elsewhere\n", self.MOUNTS)
 
     def test_the_files_of_version_2(self) -> None:
@@ -95,9 +106,25 @@ class CgroupTest(unittest.TestCase):
         files = {"cgroup": "0::/\n", "mountinfo": f"1 0 0:1 / {self.dir} rw - cgroup2 cgroup2 rw\n", "cgroup.subtree_control": "",
                  "cgroup.procs": "1\n2\n"}
         self.write(files)
-        with self.assertRaisesRegex(NotMeasured, "cannot make a memory cgroup.*other processes"):
+        with self.assertRaisesRegex(cgroup.Unavailable, "cannot make a memory cgroup.*other processes"):
             self.enterContext(cgroup.limited(128, proc=self.dir))
         self.assertEqual({path.name: path.read_text() for path in self.dir.iterdir()}, files)
+
+    def test_a_missing_group_fails_only_a_named_part(self) -> None:
+        self.enterContext(unittest.mock.patch.object(cgroup, "limited", side_effect=cgroup.Unavailable("no group")))
+        for argv, expected in (("", []), ("--only small_memory", [({}, ["small_memory, kdb: no group"])])):
+            said: list[str] = []
+            options = bench.parse_options(["--dir", str(self.dir), "--systems", "kdb", *argv.split()])
+            self.assertEqual(list(disk_parts.Parts(options, {}, said.append).small_memory()), expected)
+            self.assertIn("no group", said[0])
+
+    def test_a_group_is_removed_once_it_is_empty(self) -> None:
+        self.write({"cgroup.procs": "7\n"})
+        with (unittest.mock.patch("time.sleep", lambda _: self.write({"cgroup.procs": ""})),
+              unittest.mock.patch.object(pathlib.Path, "rmdir") as rmdir):
+            rmdir.side_effect = lambda: self.assertEqual((self.dir / "cgroup.procs").read_text(), "")
+            cgroup.remove(self.dir)
+        rmdir.assert_called_once()
 
     def test_a_program_runs_only_inside_its_group(self) -> None:
         (program := self.dir / "bin/a shell").parent.mkdir()

@@ -54,9 +54,8 @@ def _peak_anonymous_bytes(group: MemoryGroup, until: float) -> int:
 
 def _run(system: Any, group: MemoryGroup, argv: list[str], say: Callable[[str], None]) -> dict[str, Any]:
     """Returns the client's figures, and a sample of the server from the end of each second."""
-    leader = system.leader()
-    pid, admin = system.pids()[leader], system.admin(leader)
-    cpu_s, before = procfs.cpu_seconds(pid), _rocksdb(admin)
+    pids, admin = system.node_pids(), system.admin(system.leader())
+    cpu_s, before = sum(map(procfs.cpu_seconds, pids)), _rocksdb(admin)
     samples: list[dict[str, float]] = []
     with tempfile.TemporaryFile() as output, subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=output, preexec_fn=die_with_parent) as client:
         began, began_at = time.monotonic(), time.time()
@@ -73,7 +72,7 @@ def _run(system: Any, group: MemoryGroup, argv: list[str], say: Callable[[str], 
             raise NotMeasured(f"resp_mix_bench failed ({client.returncode})")
         output.seek(0)
         return json.load(output) | {"began_at": began_at, "before": before, "samples": samples, "kills": group.kills(),
-                                    "leader_cpu_s": procfs.cpu_seconds(pid) - cpu_s if procfs.running(pid) else None}
+                                    "cpu_s": sum(map(procfs.cpu_seconds, pids)) - cpu_s if all(map(procfs.running, pids)) else None}
 
 
 def measure(system: Any, group: MemoryGroup, binary: pathlib.Path, keys: int, seconds: int, say: Callable[[str], None]) -> dict[str, Any]:

@@ -53,7 +53,7 @@ def _figures(run: Run) -> dict[str, float | None]:
         return ratio(max((sample[name] for sample in run["samples"] if name in sample), default=None), unit)
 
     ops = sum(run[kind]["ops"] for kind in _KINDS)
-    figures = {"ops/s": ops / run["seconds"], "CPU µs": ratio(run["leader_cpu_s"], ops / 1e6)}
+    figures = {"ops/s": ops / run["seconds"], "CPU µs": ratio(run["cpu_s"], ops / 1e6)}
     for kind in _KINDS:
         verb = kind.upper()
         figures |= {f"{verb}/s": run[kind]["ops"] / run["seconds"], f"{verb} p50 ms": run[kind]["p50_ms"],

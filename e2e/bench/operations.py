@@ -1,6 +1,7 @@
 """Times a fail-over, a new member, a move of half the slots, a backup and a restore, and what writing clients notice of them."""
 
 import pathlib
+import subprocess
 import time
 from collections.abc import Callable, Generator, Iterator
 from typing import Any
@@ -27,7 +28,9 @@ def _require_keys(port: int, keys: int) -> None:
 def _run_tool(tool: Tool, *arguments: str) -> None:
     with tool.start(*arguments) as process:
         try:
-            output = process.communicate()[0]
+            output = process.communicate(timeout=_TIMEOUT_S)[0]
+        except subprocess.TimeoutExpired as error:
+            raise NotMeasured(f"kdb-backup {arguments[0]} did not end within {_TIMEOUT_S} s") from error
         finally:
             process.kill()
     if process.returncode != 0:

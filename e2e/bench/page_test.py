@@ -36,7 +36,7 @@ def mixed_run(*longest_ms):
     """The run has a second for each argument, and a sample of the first second only."""
     kind = {"ops": 300, "p50_ms": 1, "p99_ms": 8, "max_ms": max(longest_ms), "timeline": [{"ops": 100, "p99_ms": 8, "max_ms": ms} for ms in longest_ms]}
     return {"gigabytes": 1.3, "limit_mib": 128, "seconds": len(longest_ms), "began_at": 60, "get": kind, "set": kind, "errors": 0,
-            "first_error": "", "kills": 0, "leader_cpu_s": 0.03, "load": {"seconds": 9, "errors": 0, "settle_s": 2}, "before": {},
+            "first_error": "", "kills": 0, "cpu_s": 0.03, "load": {"seconds": 9, "errors": 0, "settle_s": 2}, "before": {},
             "samples": [{"second": 0, "anonymous_bytes": 90 << 20, "disk_bytes": 1_500_000_000}]}
 
 

@@ -18,9 +18,9 @@ PIPELINES = (1, 16)
 LEASES = "GET c=1 with leases"
 IDLE_SCRIPT = "EVAL that writes nothing c=50"
 JOB_SCRIPT = "EVALSHA of a job's life c=50"
-# These behave like other points, so the usual run leaves them out.
-ON_REQUEST = {"10 SETs c=50", "ZPOPMIN c=50", "XREADGROUP c=50", "XACK c=50", IDLE_SCRIPT, "KV API put c=1",
-              *(f"{verb} c=50 -P 16" for verb in ("LPUSH", "XADD", "LPOP", "ZPOPMIN", "XREADGROUP", "XACK"))}
+# These behave like other points and have no aims of their own, so the usual run leaves them out.
+ON_REQUEST = {"10 SETs c=50", "ZPOPMIN c=50", "XREADGROUP c=50", "XACK c=50", "KV API put c=1",
+              *(f"{verb} c=50 -P 16" for verb in ("XADD", "LPOP", "ZPOPMIN", "XREADGROUP", "XACK"))}
 _WARM_UP_S = 0.2
 _TRIAL_S = 0.3
 _PER_FILL = 1000

@@ -109,7 +109,7 @@ class ColdPoint:
         cached, counts = beside.result(), disk.counts()
         if not counts.reads:
             raise NotMeasured("no read reached the slow disk")
-        return run | {"all_ops": run["all_ops"] + cached["all_ops"], "cached_p99_ms": cached["p99_ms"], "in_flight": counts.mean_in_flight,
+        return run | {"cached_p99_ms": cached["p99_ms"], "in_flight": counts.mean_in_flight,
                       "peak_in_flight": counts.peak_in_flight, "reads_per_op": counts.reads / run["all_ops"]}
 
 

@@ -30,7 +30,11 @@ class Standalone(System):
         wait_for("the standalone's servers end", lambda: not any(map(procfs.running, pids)))
 
     def pids(self) -> dict[str, int]:
-        return {name.removeprefix("kdb-"): pid for parent in super().pids().values() for name, pid in procfs.children(parent).items()}
+        own = super().pids()
+        return own | {name.removeprefix("kdb-"): pid for parent in own.values() for name, pid in procfs.children(parent).items()}
+
+    def node_pids(self) -> list[int]:
+        return list(self.pids().values())
 
     def admin(self, name: str) -> str:
         if (pid := self.pids().get(name)) is None:

@@ -112,6 +112,10 @@ class System:
         """Returns the name of the process that executes commands first."""
         return self.name
 
+    def node_pids(self) -> list[int]:
+        """Returns the processes whose CPU time is compared with that of a peer's server."""
+        return [self.pids()[self.leader()]]
+
     def admin(self, name):
         """Returns the address of a process's metrics, or None."""
         return None
@@ -414,7 +418,7 @@ class Kdb(System):
         load_keys(self.port, KEYS)
 
     def errors(self):
-        return metrics(self.processes()["proxy-0"]["admin"]).get("kdb_proxy_error_replies_total", 0)
+        return sum(metrics(proxy["admin"]).get("kdb_proxy_error_replies_total", 0) for proxy in self._cluster.processes("proxy"))
 
     def counters(self):
         counters = {}
