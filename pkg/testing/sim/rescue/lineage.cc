@@ -131,6 +131,18 @@ void Lineage::CheckKept(const catalog::Rescue& rescue, const catalog::LostGroup&
   const auto next = group.applied.upper_bound(lost.copy().index());
   if (next == group.applied.begin() || std::prev(next)->second != lost.copy().term()) return;
   const raft::Index covered = std::prev(next)->first;
+  // The rescue applies the copy's whole log, also a tail that no member has ever applied.
+  const bool unseen_tail = covered < lost.copy().index() &&
+                           (next == group.applied.end() || next->second != lost.copy().term());
+  // A source purges a slot only after its target has come to own it.
+  const auto reached_lost_target = [this](size_t key, const State& handed) {
+    if (!shard::IsAbandoned(world_.catalog, handed.handed_to)) return false;
+    const Group& target = groups_.at(handed.handed_to);
+    const auto owns = [&handed](const State& state) {
+      return state.handed_to == 0 && state.value && state.value->starts_with(handed.value.value());
+    };
+    return target.keys.contains(key) && std::ranges::any_of(target.keys.at(key), owns);
+  };
   for (const auto& [key, states] : group.keys) {
     const auto later = std::ranges::upper_bound(states, covered, {}, &State::index);
     if (later == states.begin() || IsLostAgain(rescue, key)) continue;
@@ -138,6 +150,7 @@ void Lineage::CheckKept(const catalog::Rescue& rescue, const catalog::LostGroup&
     if (later != states.end() && later->index == next->first && !later->value) continue;
     const std::optional<std::string>& value = std::prev(later)->value;
     if (!value || values[key].starts_with(*value)) continue;
+    if (unseen_tail && reached_lost_target(key, *std::prev(later))) continue;
     world_.Problem(fmt::format("key {} lacks writes from the copy's log: group {}, up to entry {}",
                                key, lost.gid(), covered));
   }
