@@ -23,8 +23,6 @@ constexpr uint32_t kTableFormat = 5;
 constexpr rocksdb::ChecksumType kTableChecksum = rocksdb::kXXH3;
 
 constexpr size_t kBlockBytes = 4 << 10;
-// Small ones take a Get of a new key twice as long, which looks for its partition in every file.
-constexpr size_t kPartitionBytes = 64 << 10;
 constexpr int kCacheShardBits = 4;
 constexpr uint64_t kFirstLevelBytes = 512 << 20;
 // Files of level 0 that may arrive while it is being compacted.
@@ -53,6 +51,22 @@ rocksdb::CompressionType BestOf(std::initializer_list<rocksdb::CompressionType> 
   return rocksdb::kNoCompression;
 }
 
+// With small partitions of indexes and filters, a Get of a new key takes twice as long. But a small
+// cache cannot hold all of them, and each cold Get then reads and decompresses whole partitions.
+uint64_t PartitionBytes(uint64_t block_cache_bytes) {
+  constexpr uint64_t kPartitionsInCache = 8192, kLargestPartition = 64 << 10;
+  return std::clamp<uint64_t>(block_cache_bytes / kPartitionsInCache, kBlockBytes,
+                              kLargestPartition);
+}
+
+// A compaction has a buffer of this size for each file of level 0. Together they are no larger than
+// the block cache, which follows the server's memory.
+size_t ReadaheadBytes(uint64_t block_cache_bytes) {
+  constexpr uint64_t kMostBuffers = 64, kLargestBuffer = 2 << 20;
+  static_assert(Level0Policy::kMostFiles + kFilesUntilStop < kMostBuffers);
+  return std::clamp<uint64_t>(block_cache_bytes / kMostBuffers, 4 * kBlockBytes, kLargestBuffer);
+}
+
 std::shared_ptr<rocksdb::TableFactory> TableFactory(const Options& options) {
   rocksdb::BlockBasedTableOptions table;
   table.block_cache = rocksdb::NewLRUCache(options.block_cache_bytes, kCacheShardBits);
@@ -66,7 +80,7 @@ std::shared_ptr<rocksdb::TableFactory> TableFactory(const Options& options) {
   // again by every Get.
   table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
   table.partition_filters = true;
-  table.metadata_block_size = kPartitionBytes;
+  table.metadata_block_size = PartitionBytes(options.block_cache_bytes);
   table.cache_index_and_filter_blocks = true;
   table.cache_index_and_filter_blocks_with_high_priority = true;
   table.pin_top_level_index_and_filter = true;
@@ -105,7 +119,7 @@ rocksdb::Options RocksOptions(const Options& options) {
   rocks.level_compaction_dynamic_level_bytes = true;
   rocks.max_open_files = OpenFiles();
   rocks.max_manifest_file_size = kMaxManifestBytes;
-  rocks.compaction_readahead_size = 2 << 20;
+  rocks.compaction_readahead_size = ReadaheadBytes(options.block_cache_bytes);
   rocks.level0_file_num_compaction_trigger = Level0Policy::kUsualFiles;
   rocks.level0_slowdown_writes_trigger = Level0Policy::kMostFiles + kFilesUntilSlowdown;
   rocks.level0_stop_writes_trigger = Level0Policy::kMostFiles + kFilesUntilStop;
