@@ -60,7 +60,7 @@ class ColdData:
 
 
 def commands_and_replay(data, client):
-    data.disk.delay_reads(20)
+    data.disk.delay_reads(50)
     with data.side_by_side("GET"):
         data.check(client, data.cold(200))
     with data.side_by_side("HGET"):

@@ -1,7 +1,9 @@
 #include "pkg/server/kv_server.h"
 
 #include <fmt/format.h>
+#include <unistd.h>
 
+#include <cerrno>
 #include <thread>
 #include <utility>
 
@@ -27,6 +29,16 @@ member::ServerOptions WithLevel(const KvOptions& options) {
   member::ServerOptions server = options;
   server.member.apply_level = options.shard.local.known_apply_level;
   return server;
+}
+
+// Otherwise a cached read queues for the processor behind dozens of prefetch threads. On Linux,
+// each thread has its own nice value.
+void LowerPriority(const obs::Logger& logger) {
+  constexpr int kNiceness = 10;
+  errno = 0;
+  if (nice(kNiceness) == -1 && errno != 0) {
+    logger->warn("cannot lower the priority of a prefetch thread: errno {}", errno);
+  }
 }
 
 std::vector<Executor*> Borrowed(const std::vector<std::unique_ptr<Executor>>& threads) {
@@ -80,6 +92,7 @@ KvServer::KvServer(const KvOptions& options, const member::Environment& env,
   }
   for (size_t i = 0; i < options.prefetch_threads; ++i) {
     prefetch_threads_.push_back(NewThreadExecutor(fmt::format("prefetch-{}", i)));
+    prefetch_threads_.back()->Post([logger = env.logger] { LowerPriority(logger); });
   }
 }
 
