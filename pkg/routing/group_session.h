@@ -105,11 +105,8 @@ class GroupSession final : private ShardLinkHandler {
   // batch costs far more than an op, so the second in flight must be worth it.
   static bool WorthABatch(size_t waiting, size_t in_flight) { return waiting >= in_flight; }
 
-  // A read that has come back may need the disk, so it must not share a batch with new ones.
-  static size_t WindowOf(const ShardOp& op) {
-    using enum wire::ReadLane;
-    return static_cast<size_t>(op.walks() ? kWalks : op.rode ? kComplete : kFirst);
-  }
+  // Returns an index into reads_. It is the same before and after the op is admitted.
+  size_t WindowOf(const ShardOp& op) const;
   void SendReads(ReadWindow& window, size_t max_in_flight);
   void SendReadBatch(ReadBatch& batch);
   // Looks for room every few milliseconds while reads are held: other threads free it, too.

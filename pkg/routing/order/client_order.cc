@@ -42,6 +42,11 @@ const TicketList* ClientOrder::In(Place place, uint64_t gid) const {
   return set == nullptr ? nullptr : &set->tickets.all();
 }
 
+uint64_t ClientOrder::ReadBatchAt(uint64_t gid) const {
+  const PlaceSet* set = Find(Place::kReading, gid);
+  return set == nullptr ? 0 : set->read_batch;
+}
+
 ClientOrder::Verdict ClientOrder::Judge(const Ticket& ticket, const Way& way) const {
   if (const PlaceSet* turn = Find(Place::kTurn, way.gid)) {
     if (Ticket* earlier = turn->tickets.Before(ticket)) return {Place::kTurn, earlier};

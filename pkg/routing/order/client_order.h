@@ -62,6 +62,8 @@ class ClientOrder {
 
   // Returns the ops in a place, or null. The list is valid until the next change.
   const TicketList* In(Place place, uint64_t gid = 0) const;
+  // Returns the id of the batch that has its reads at this group, or 0.
+  uint64_t ReadBatchAt(uint64_t gid) const;
 
  private:
   struct PlaceSet {
