@@ -13,6 +13,18 @@
 namespace kdb::sim {
 namespace {
 
+template <typename RaftOptions, typename Visit>
+void VisitLogSettings(RaftOptions& raft, Visit& visit) {
+  visit("segment", raft.wal.segment_bytes);
+  visit("spare-segments", raft.wal.spare_segments);
+  visit("log-cache", raft.log_cache_bytes);
+  visit("flush-log", raft.flush_log_bytes);
+  visit("flush-every", raft.flush_interval);
+  visit("log-keep", raft.log_keep_bytes);
+  visit("log-step", raft.log_step_bytes);
+  visit("log-hold", raft.log_hold_bytes);
+}
+
 // Calls visit(name, setting) for all that a scenario has.
 template <typename Scenario, typename Visit>
 void VisitSettings(Scenario& s, Visit visit) {
@@ -36,14 +48,7 @@ void VisitSettings(Scenario& s, Visit visit) {
   visit("time", s.fault_time);
   visit("calls", s.calls);
   visit("delay", s.calm.max_delay);
-  visit("segment", s.replica.raft.wal.segment_bytes);
-  visit("spare-segments", s.replica.raft.wal.spare_segments);
-  visit("log-cache", s.replica.raft.log_cache_bytes);
-  visit("flush-log", s.replica.raft.flush_log_bytes);
-  visit("flush-every", s.replica.raft.flush_interval);
-  visit("log-keep", s.replica.raft.log_keep_bytes);
-  visit("log-step", s.replica.raft.log_step_bytes);
-  visit("log-hold", s.replica.raft.log_hold_bytes);
+  VisitLogSettings(s.replica.raft, visit);
   visit("snapshot-rate", s.snapshot_bytes_per_second);
   visit("snapshot-part", s.snapshot_part_bytes);
   visit("window-batches", s.replica.shard.rules.session_window_batches);
