@@ -6,6 +6,7 @@
 
 #include "pkg/backup/complete_times.h"
 #include "pkg/backup/restore/point.h"
+#include "pkg/backup/restore/point_errors.h"
 #include "pkg/backup/time_text.h"
 #include "pkg/base/status.h"
 
