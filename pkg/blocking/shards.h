@@ -27,8 +27,8 @@ using SubmitTransaction =
     std::function<void(std::vector<routing::QueuedCommand> commands, routing::ClientMode mode,
                        routing::ClientHandle& client, routing::ReplyDone done)>;
 
-// One thread's way to the shard groups.
-struct Lane {
+// Submits ops to the shard groups through one thread's router.
+struct Sender {
   Shards& shards;
   SubmitTransaction submit_transaction = nullptr;
 };

@@ -74,9 +74,9 @@ class Waiters final : public pubsub::Receiver {
 
   // The client's earlier commands are answered, and it has no other request here.
   void Block(uint64_t client, RequestRef request, Done done);
-  // The router of `lane` has just queued `op`. If that pushes to awaited keys, this sends the pops
-  // of their oldest clients after it. Call it on that router's thread.
-  void Follow(const routing::ShardOp& op, const Lane& lane);
+  // The router of `sender` has just queued `op`. If that pushes to awaited keys, this sends the
+  // pops of their oldest clients after it. Call it on that router's thread.
+  void Follow(const routing::ShardOp& op, const Sender& sender);
   // Whether such a pop is under way. Its element may have to be put back, so a drain waits for it.
   bool following() const { return following_ > 0; }
   // The client is gone. An element that its try still takes is put back.
@@ -187,7 +187,7 @@ class Waiters final : public pubsub::Receiver {
   void Send(Waiter& waiter);
   void SendProbe(Waiter& waiter);
   void SendPop(Waiter& waiter);
-  static void SubmitPop(Try& attempt, const Lane& lane, routing::ClientHandle& order,
+  static void SubmitPop(Try& attempt, const Sender& sender, routing::ClientHandle& order,
                         routing::ReplyDone done);
   routing::ReplyDone ReplyTo(TryRef attempt);
   // Returns the places of the keys that its try has under way.
@@ -198,9 +198,9 @@ class Waiters final : public pubsub::Receiver {
   // Whether its pop would take an element that an older client of the queue should get.
   static bool WouldPass(const Waiter& waiter, const Queue& queue);
   // Appends the pushes of the moves that it sends to `pushes`.
-  void FollowIn(Queue& queue, size_t elements, const Lane& lane, std::vector<Push>& pushes);
+  void FollowIn(Queue& queue, size_t elements, const Sender& sender, std::vector<Push>& pushes);
   // Returns false if the waiter's pop cannot go with a push to this queue.
-  bool SendAfterPush(Waiter& waiter, const Queue& queue, const Lane& lane);
+  bool SendAfterPush(Waiter& waiter, const Queue& queue, const Sender& sender);
   Waiter* WaiterOf(const TryRef& attempt);
   void OnReply(const TryRef& attempt, routing::Reply reply) ABSL_LOCKS_EXCLUDED(mu_);
   void OnProbed(Waiter& waiter, std::string_view reply);

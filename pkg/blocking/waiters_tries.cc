@@ -128,17 +128,17 @@ void Waiters::SendPop(Waiter& waiter) {
   WatchTurn(waiter);
 }
 
-void Waiters::SubmitPop(Try& attempt, const Lane& lane, routing::ClientHandle& order,
+void Waiters::SubmitPop(Try& attempt, const Sender& sender, routing::ClientHandle& order,
                         routing::ReplyDone done) {
   const Request& request = *attempt.request;
   const size_t first = attempt.first, last = attempt.last;
-  attempt.reads_expiry = lane.submit_transaction && ReadsExpiry(request, first, last);
+  attempt.reads_expiry = sender.submit_transaction && ReadsExpiry(request, first, last);
   if (attempt.reads_expiry) {
-    lane.submit_transaction(PopWithExpiry(request, first, last), request.mode(), order,
-                            std::move(done));
+    sender.submit_transaction(PopWithExpiry(request, first, last), request.mode(), order,
+                              std::move(done));
   } else {
-    lane.shards.Submit(request.TriedCommand(), Views(request.Cut(first, last)), request.mode(),
-                       order, std::move(done));
+    sender.shards.Submit(request.TriedCommand(), Views(request.Cut(first, last)), request.mode(),
+                         order, std::move(done));
   }
 }
 
@@ -155,7 +155,7 @@ routing::ReplyDone Waiters::ReplyTo(TryRef attempt) {
 
 // --- Pops that follow a push. These functions run on the pusher's thread.
 
-void Waiters::Follow(const routing::ShardOp& op, const Lane& lane) {
+void Waiters::Follow(const routing::ShardOp& op, const Sender& sender) {
   if (blocked() == 0) return;
   std::vector<Push> pushes;
   std::map<std::string, size_t> positions;  // several pushes to a list give one signal
@@ -171,19 +171,20 @@ void Waiters::Follow(const routing::ShardOp& op, const Lane& lane) {
   while (!pushes.empty()) {
     for (const Push& push : std::exchange(pushes, {})) {
       ForEachQueue(push.signal, [&](Queue& queue) {
-        if (!queue.wakes_all) FollowIn(queue, push.elements, lane, pushes);
+        if (!queue.wakes_all) FollowIn(queue, push.elements, sender, pushes);
       });
     }
   }
 }
 
 // The push's signal serves the clients that this leaves out.
-void Waiters::FollowIn(Queue& queue, size_t elements, const Lane& lane, std::vector<Push>& pushes) {
+void Waiters::FollowIn(Queue& queue, size_t elements, const Sender& sender,
+                       std::vector<Push>& pushes) {
   size_t visited = 0;
   for (Waiter* waiter : queue.waiters) {
     if (++visited > kLargestBatch) return;
     if (!IsFree(*waiter)) continue;
-    if (!SendAfterPush(*waiter, queue, lane)) return;
+    if (!SendAfterPush(*waiter, queue, sender)) return;
     const Request& request = *waiter->request;
     if (request.command().pop == redis::Pop::kListMove) {
       pushes.push_back(
@@ -193,11 +194,11 @@ void Waiters::FollowIn(Queue& queue, size_t elements, const Lane& lane, std::vec
   }
 }
 
-bool Waiters::SendAfterPush(Waiter& waiter, const Queue& queue, const Lane& lane) {
+bool Waiters::SendAfterPush(Waiter& waiter, const Queue& queue, const Sender& sender) {
   const Request& request = *waiter.request;
   size_t first = PlaceIn(waiter, queue).key, last = first + 1;
-  const uint64_t group = OwnerOfKey(lane.shards, request, first);
-  auto is_there = [&](size_t key) { return OwnerOfKey(lane.shards, request, key) == group; };
+  const uint64_t group = OwnerOfKey(sender.shards, request, first);
+  auto is_there = [&](size_t key) { return OwnerOfKey(sender.shards, request, key) == group; };
   while (first > 0 && is_there(first - 1)) --first;
   while (last < request.named_keys() && is_there(last)) ++last;
   if (!redis::PopsKeysApart(request.command()) && last - first < request.named_keys()) return false;
@@ -224,7 +225,7 @@ bool Waiters::SendAfterPush(Waiter& waiter, const Queue& queue, const Lane& lane
   // A handle belongs to one thread, so the callback owns this one, and the pop is never withdrawn.
   auto order = std::make_unique<routing::ClientHandle>();
   routing::ClientHandle& client = *order;
-  SubmitPop(attempt, lane, client,
+  SubmitPop(attempt, sender, client,
             [order = std::move(order), done = ReplyTo(waiter.current)](
                 routing::Reply reply) mutable { done(std::move(reply)); });
   return true;
