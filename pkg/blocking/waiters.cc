@@ -199,21 +199,23 @@ void Waiters::Deliver(std::vector<pubsub::Happening> happenings) {
     return message != nullptr && (*message)->kind() != pubsubpb::SIGNAL;
   });
   if (happenings.empty()) return;
-  parts_.executor.Post(Guarded([this, happenings = std::move(happenings)] {
+  auto take = [this, happenings = std::move(happenings)]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
     for (const pubsub::Happening& happening : happenings) Take(happening);
-  }));
+  };
+  parts_.executor.Post(Guarded(std::move(take)));
 }
 
 void Waiters::Take(const pubsub::Happening& happening) {
   if (const auto* message = std::get_if<pubsub::MessageRef>(&happening)) {
-    ForEachQueue((*message)->channel(), [this](Queue& queue) {
+    ForEachQueue((*message)->channel(), [this](Queue& queue) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
       queue.forecast.NoteSignal() ? Signal(queue) : RecheckLater(queue);
     });
   } else if (const auto* outcome = std::get_if<pubsub::Outcome>(&happening)) {
     const auto confirmed = registering_.extract(outcome->ticket.number);
     if (confirmed.empty() || KDB_MUTANT(no_try_after_registering)) return;
     for (const pubsub::Change& change : *confirmed.mapped()) {
-      ForEachQueue(change.name, [this](Queue& queue) { Signal(queue); });
+      ForEachQueue(change.name,
+                   [this](Queue& queue) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) { Signal(queue); });
     }
   } else {  // any signal may have been lost
     for (auto& [name, queue] : queues_) Signal(queue);
@@ -242,7 +244,7 @@ void Waiters::Signal(Queue& queue) {
 
 void Waiters::RecheckLater(Queue& queue) {
   if (std::exchange(queue.rechecks, true)) return;
-  auto recheck = [this, name = queue.name] {
+  auto recheck = [this, name = queue.name]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
     const auto found = queues_.find(name);
     if (found == queues_.end()) return;
     found->second.rechecks = false;
@@ -305,9 +307,10 @@ void Waiters::Arm() {
   if (due >= armed_) return;
   const Clock::Duration now = parts_.clock.Monotonic();
   armed_ = std::clamp<Clock::Duration>(due, now, now + kLongestTimer);
-  parts_.executor.PostAfter(armed_ - now, Guarded([this, at = armed_] {
-                              if (armed_ == at) OnTime();
-                            }));
+  auto fire = [this, at = armed_]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+    if (armed_ == at) OnTime();
+  };
+  parts_.executor.PostAfter(armed_ - now, Guarded(fire));
 }
 
 void Waiters::OnTime() {

@@ -161,72 +161,80 @@ class Waiters final : public pubsub::Receiver {
     return awaited_[std::hash<std::string>()(signal) % awaited_.size()];
   }
 
-  void Enter(Waiter& waiter);
-  void Count(Waiter& waiter, bool blocked);
+  void Enter(Waiter& waiter) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void Count(Waiter& waiter, bool blocked) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   // The queue has got its first client, or lost its last one.
-  void CountKey(const Queue& queue);
+  void CountKey(const Queue& queue) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   // Removes the waiter. The returned function has not been called.
-  Done Remove(Waiter& waiter);
+  Done Remove(Waiter& waiter) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   // Returns whether the client was waiting.
-  bool End(uint64_t client, Ending ending);
-  void AnswerEmpty(Waiter& waiter);
-  void Register(Waiter& waiter);
-  void Take(const pubsub::Happening& happening);
-  void ForEachQueue(const std::string& signal, absl::FunctionRef<void(Queue&)> visit);
-  void Signal(Queue& queue);
-  void RecheckLater(Queue& queue);
+  bool End(uint64_t client, Ending ending) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void AnswerEmpty(Waiter& waiter) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void Register(Waiter& waiter) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void Take(const pubsub::Happening& happening) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void ForEachQueue(const std::string& signal, absl::FunctionRef<void(Queue&)> visit)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void Signal(Queue& queue) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void RecheckLater(Queue& queue) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   // Whether a newcomer can leave its first try to a recheck.
-  bool AwaitsRecheck(const Waiter& waiter) const;
-  void Pump(Queue& queue);
-  void Rest(Queue& queue);
-  void Arm();
-  void OnTime();
+  bool AwaitsRecheck(const Waiter& waiter) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void Pump(Queue& queue) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void Rest(Queue& queue) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void Arm() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void OnTime() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
-  void BeginTry(Waiter& waiter);
-  void StartTry(Waiter& waiter, Queue* turn);
-  void Send(Waiter& waiter);
-  void SendProbe(Waiter& waiter);
-  void SendPop(Waiter& waiter);
+  void BeginTry(Waiter& waiter) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void StartTry(Waiter& waiter, Queue* turn) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void Send(Waiter& waiter) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void SendProbe(Waiter& waiter) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void SendPop(Waiter& waiter) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   static void SubmitPop(Try& attempt, const Sender& sender, routing::ClientHandle& order,
                         routing::ReplyDone done);
   routing::ReplyDone ReplyTo(TryRef attempt);
   // Returns the places of the keys that its try has under way.
   static std::span<const Place> TriedPlaces(const Waiter& waiter);
-  bool ExpectsNothing(const Waiter& waiter) const;
+  bool ExpectsNothing(const Waiter& waiter) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   // Whether it has no pop under way, so that one may follow a push.
   static bool IsFree(const Waiter& waiter);
   // Whether its pop would take an element that an older client of the queue should get.
   static bool WouldPass(const Waiter& waiter, const Queue& queue);
   // Appends the pushes of the moves that it sends to `pushes`.
-  void FollowIn(Queue& queue, size_t elements, const Sender& sender, std::vector<Push>& pushes);
+  void FollowIn(Queue& queue, size_t elements, const Sender& sender, std::vector<Push>& pushes)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   // Returns false if the waiter's pop cannot go with a push to this queue.
-  bool SendAfterPush(Waiter& waiter, const Queue& queue, const Sender& sender);
-  Waiter* WaiterOf(const TryRef& attempt);
+  bool SendAfterPush(Waiter& waiter, const Queue& queue, const Sender& sender)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  Waiter* WaiterOf(const TryRef& attempt) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void OnReply(const TryRef& attempt, routing::Reply reply) ABSL_LOCKS_EXCLUDED(mu_);
-  void OnProbed(Waiter& waiter, std::string_view reply);
-  void OnPopped(Waiter& waiter, std::string reply, routing::ReplyKind kind);
-  void GiveWay(Waiter& waiter, const std::vector<Queue*>& queues);
-  void TryNextKeys(Waiter& waiter);
-  void OnEmpty(Waiter& waiter);
-  void OnTimeout(Waiter& waiter, std::string reply, routing::ReplyKind kind);
+  void OnProbed(Waiter& waiter, std::string_view reply) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void OnPopped(Waiter& waiter, std::string reply, routing::ReplyKind kind)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void GiveWay(Waiter& waiter, const std::vector<Queue*>& queues)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void TryNextKeys(Waiter& waiter) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void OnEmpty(Waiter& waiter) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void OnTimeout(Waiter& waiter, std::string reply, routing::ReplyKind kind)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   static void EndTurn(Waiter& waiter);
 
   uint64_t OwnerOf(const Waiter& waiter, size_t key) const;
   // Whether its try is one op that needs several groups, like BLMOVE's.
   bool SpansGroups(const Waiter& waiter) const;
-  bool Stalled(uint64_t group) const;
+  bool Stalled(uint64_t group) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   // Whether the waiter's first key is in a stalled group, and the queue's key is not. Its try must
   // not take the queue's turn.
-  bool BeginsStalled(const Waiter& waiter, const Queue& queue) const;
+  bool BeginsStalled(const Waiter& waiter, const Queue& queue) const
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   // The reverse. It need not wait for the queue's turns.
-  bool BeginsHealthy(const Waiter& waiter, const Queue& queue) const;
+  bool BeginsHealthy(const Waiter& waiter, const Queue& queue) const
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   static const Place& PlaceIn(const Waiter& waiter, const Queue& queue);
   // Call it when a try has been sent to a group.
-  void WatchTurn(Waiter& waiter);
-  void FindStalls(Clock::Duration now);
+  void WatchTurn(Waiter& waiter) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void FindStalls(Clock::Duration now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   // The waiter has a turn, and its try is at a stalled group.
-  void YieldTurn(Waiter& waiter);
-  void EndStall(const TryRef& attempt);
+  void YieldTurn(Waiter& waiter) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void EndStall(const TryRef& attempt) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   const Parts parts_;
   obs::Gauge& blocked_gauge_;
@@ -238,31 +246,32 @@ class Waiters final : public pubsub::Receiver {
   // Counts the awaited keys by a hash, so that a push to another key seldom takes the lock.
   std::array<std::atomic<uint32_t>, 4096> awaited_ = {};
   std::atomic<size_t> following_ = 0;  // unanswered pops that have followed a push
+  WaiterCounts counts_;
 
-  // Public functions and tasks take it for all members below. No push is submitted under it,
-  // because the router would call Follow.
+  // No push is submitted under it, because the router would call Follow.
   Mutex mu_;
-  std::unordered_map<uint64_t, Waiter> waiters_;  // by client
-  std::map<std::string, Queue> queues_;           // those of one signal are neighbours
-  size_t places_ = 0;
+  std::unordered_map<uint64_t, Waiter> waiters_ ABSL_GUARDED_BY(mu_);  // by client
+  std::map<std::string, Queue> queues_ ABSL_GUARDED_BY(mu_);  // a signal's queues are neighbours
+  size_t places_ ABSL_GUARDED_BY(mu_) = 0;
   // Counts the queues of a key that have clients, and those of consumer groups among them.
   struct KeyUse {
     size_t queues = 0;
     size_t groups = 0;
   };
-  std::unordered_map<std::string, KeyUse> key_uses_;  // by signal
-  WaiterCounts counts_;
-  bool draining_ = false;
+  std::unordered_map<std::string, KeyUse> key_uses_ ABSL_GUARDED_BY(mu_);  // by signal
+  bool draining_ ABSL_GUARDED_BY(mu_) = false;
 
   // Names whose registration the uplink has yet to confirm, by the number of its ticket.
-  std::unordered_map<uint64_t, pubsub::Changes> registering_;
-  uint64_t last_ticket_ = 0;
+  std::unordered_map<uint64_t, pubsub::Changes> registering_ ABSL_GUARDED_BY(mu_);
+  uint64_t last_ticket_ ABSL_GUARDED_BY(mu_) = 0;
 
-  std::set<std::pair<Clock::Duration, uint64_t>> deadlines_;          // with their clients
-  std::deque<std::pair<Clock::Duration, Queue*>> lingering_;          // until then
-  std::deque<std::pair<Clock::Duration, std::weak_ptr<Try>>> turns_;  // by when they stall
-  std::map<uint64_t, std::weak_ptr<Try>> stalled_;  // by group: the try that it has not answered
-  Clock::Duration armed_ = Clock::Duration::max();
+  std::set<std::pair<Clock::Duration, uint64_t>> deadlines_ ABSL_GUARDED_BY(mu_);  // and clients
+  std::deque<std::pair<Clock::Duration, Queue*>> lingering_ ABSL_GUARDED_BY(mu_);  // until then
+  // They are ordered by when they stall.
+  std::deque<std::pair<Clock::Duration, std::weak_ptr<Try>>> turns_ ABSL_GUARDED_BY(mu_);
+  // Holds the try that each stalled group has not answered.
+  std::map<uint64_t, std::weak_ptr<Try>> stalled_ ABSL_GUARDED_BY(mu_);
+  Clock::Duration armed_ ABSL_GUARDED_BY(mu_) = Clock::Duration::max();
 };
 
 }  // namespace kdb::blocking

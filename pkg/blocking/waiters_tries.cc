@@ -170,7 +170,7 @@ void Waiters::Follow(const routing::ShardOp& op, const Sender& sender) {
   if (*self_ == nullptr) return;
   while (!pushes.empty()) {
     for (const Push& push : std::exchange(pushes, {})) {
-      ForEachQueue(push.signal, [&](Queue& queue) {
+      ForEachQueue(push.signal, [&](Queue& queue) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
         if (!queue.wakes_all) FollowIn(queue, push.elements, sender, pushes);
       });
     }
@@ -209,9 +209,10 @@ bool Waiters::SendAfterPush(Waiter& waiter, const Queue& queue, const Sender& se
   if (std::ranges::any_of(waiter.places, may_come_first)) return false;
 
   if (waiter.turn != nullptr) {  // its probe will not count, so another client has to look
-    parts_.executor.Post(Guarded([this, name = waiter.turn->name] {
-      if (const auto found = queues_.find(name); found != queues_.end()) Pump(found->second);
-    }));
+    parts_.executor.Post(
+        Guarded([this, name = waiter.turn->name]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+          if (const auto found = queues_.find(name); found != queues_.end()) Pump(found->second);
+        }));
     EndTurn(waiter);
   }
   BeginTry(waiter);
@@ -365,12 +366,13 @@ void Waiters::OnTimeout(Waiter& waiter, std::string reply, routing::ReplyKind ki
   if (turn != nullptr) Pump(*turn);
   const auto pause =
       kind == routing::ReplyKind::kAbandoned ? kPauseDuringRescue : kPauseAfterTimeout;
-  parts_.executor.PostAfter(pause, Guarded([this, attempt = waiter.current] {
-                              Waiter* still = WaiterOf(attempt);
-                              if (still == nullptr) return;
-                              attempt->first = 0;
-                              Send(*still);
-                            }));
+  auto retry = [this, attempt = waiter.current]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+    Waiter* still = WaiterOf(attempt);
+    if (still == nullptr) return;
+    attempt->first = 0;
+    Send(*still);
+  };
+  parts_.executor.PostAfter(pause, Guarded(std::move(retry)));
 }
 
 void Waiters::PutBack(const Request& request, std::string_view reply) {
