@@ -17,16 +17,21 @@ size_t PushedElements(const redis::Command& command, size_t arguments) {
   return (arguments - 2) / static_cast<size_t>(-command.arity - 2);
 }
 
+bool IsConditional(const redis::Command& command) {
+  return PushedType(command) == redis::Awaited::kList && !command.is(redis::kAlwaysChanges);
+}
+
 }  // namespace
 
 void ForEachPush(const routing::ShardOp& op, absl::FunctionRef<void(Push)> visit) {
+  const bool watches = op.transaction != nullptr && !op.transaction->watches.empty();
   op.ForEachCommand(
-      [visit](const redis::Command& command, const routing::OwnedArgs& args, uint8_t database) {
+      [&](const redis::Command& command, const routing::OwnedArgs& args, uint8_t database) {
         if (!command.is(redis::kPushes) || !command.is(redis::kQuick)) return;
         if (command.timeout_at != 0 || !redis::ArityMatches(command, args.size())) return;
         const std::string_view key = args[static_cast<size_t>(command.last_key)];
         visit({redis::SignalName(database, key, PushedType(command)),
-               PushedElements(command, args.size())});
+               PushedElements(command, args.size()), watches || IsConditional(command)});
       });
 }
 

@@ -10,8 +10,9 @@
 namespace kdb::blocking {
 
 struct Push {
-  std::string signal;   // names the key and its type: redis::SignalName
-  size_t elements = 1;  // an estimate from the arguments
+  std::string signal;        // names the key and its type: redis::SignalName
+  size_t elements = 1;       // an estimate from the arguments
+  bool conditional = false;  // it may well add nothing, like LPUSHX, LMOVE or any push after WATCH
 };
 
 // Leaves out scripts, RENAME and the like, whose arguments do not tell what they push. It also

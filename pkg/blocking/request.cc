@@ -23,6 +23,15 @@ absl::StatusOr<redis::StreamRead> ParseRead(const redis::Command& command, redis
   return redis::ParseStreamRead(args, /*with_group=*/command.pop == Pop::kStreamGroup);
 }
 
+uint64_t CountOfPop(const redis::Command& command, redis::ArgSpan args) {
+  if (command.pop != Pop::kListMany && command.pop != Pop::kScoredMany) return 1;
+  const redis::Arguments rest(args.subspan(static_cast<size_t>(command.key_count_at)));
+  const absl::StatusOr<redis::MultiPop> pop = PopsLists(command)
+                                                  ? redis::ParseMultiPop(rest, "LEFT", "RIGHT")
+                                                  : redis::ParseMultiPop(rest, "MIN", "MAX");
+  return pop.ok() ? pop->count : 1;  // the try replies with the error
+}
+
 }  // namespace
 
 bool MayBlock(const redis::Command& command, redis::ArgSpan args) {
@@ -46,6 +55,7 @@ Request::Request(const redis::Command& command, redis::ArgSpan args, routing::Cl
   const absl::StatusOr<int64_t> timeout = redis::ParseTimeout(command, args);
   waits_ = command.timeout_at != 0 && timeout.ok();
   timeout_ms_ = timeout.value_or(0);
+  count_ = CountOfPop(command, args);
 }
 
 void Request::ReadStreamOptions(redis::ArgSpan args) {
@@ -53,6 +63,7 @@ void Request::ReadStreamOptions(redis::ArgSpan args) {
   if (!read.ok()) return;  // the try replies with that error
   waits_ = read->block_ms.has_value();
   timeout_ms_ = read->block_ms.value_or(0);
+  count_ = read->count;
   if (const std::optional<std::string_view> group = read->group) {
     AppendLittle(group_, SipHash24({}, *group));
   } else {

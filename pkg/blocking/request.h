@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -39,6 +40,8 @@ class Request {
   // False: it is tried once. It does not block, or its timeout is an error.
   bool waits() const { return waits_; }
   int64_t timeout_ms() const { return timeout_ms_; }  // 0: none
+  // It takes at most this many elements from a key.
+  uint64_t count() const { return count_; }
 
   // It has "$", and no try has told where its streams end.
   bool needs_cursors() const { return needs_cursors_; }
@@ -70,6 +73,7 @@ class Request {
   size_t named_keys_ = 0;
   bool waits_ = false;
   int64_t timeout_ms_ = 0;
+  uint64_t count_ = 1;
   bool needs_cursors_ = false;
   std::string group_;  // the hash of its name; empty but for XREADGROUP
   mutable std::optional<Clock::Duration> expiry_;

@@ -63,10 +63,10 @@ void Waiters::Block(uint64_t client, RequestRef request, Done done) {
   Enter(waiter);
   // A newcomer lets older clients have their turn first.
   for (const Place& place : waiter.places) {
-    if (!place.queue->ready || place.queue->asleep == 1) continue;
+    if (!place.queue->ready || !WouldPass(waiter, *place.queue)) continue;
     if (BeginsHealthy(waiter, *place.queue)) continue;
     place.queue->has_untried = true;
-    return;
+    return Pump(*place.queue);
   }
   if (!AwaitsRecheck(waiter)) StartTry(waiter, nullptr);
 }
@@ -271,6 +271,7 @@ bool Waiters::AwaitsRecheck(const Waiter& waiter) const {
 void Waiters::Pump(Queue& queue) {
   if (!queue.ready) {
     queue.batch = 1;
+    queue.unclaimed = 0;
     if (!std::exchange(queue.has_untried, false)) return;
     for (Waiter* waiter : queue.waiters) {
       if (waiter->current == nullptr && !waiter->found_empty) StartTry(*waiter, nullptr);
@@ -278,11 +279,27 @@ void Waiters::Pump(Queue& queue) {
     return;
   }
   if (queue.turns > 0) return;
+  // A further pop would be in doubt and defer more pushes, and under load that would never end.
+  const size_t batch = queue.unclaimed > 0 ? queue.unclaimed : queue.batch;
   for (Waiter* waiter : queue.waiters) {
-    if (queue.turns == queue.batch || queue.asleep == 0) return;
-    if (waiter->current != nullptr) continue;
-    StartTry(*waiter, BeginsStalled(*waiter, queue) ? nullptr : &queue);
+    if (queue.turns == batch || queue.asleep == 0) return;
+    if (waiter->current == nullptr) {
+      StartTry(*waiter, BeginsStalled(*waiter, queue) ? nullptr : &queue);
+    } else if (const Clock::Duration hold = HoldOf(*waiter); hold > Clock::Duration::zero()) {
+      return PumpAfter(queue, hold);  // the end of that try pumps it sooner
+    }
   }
+}
+
+void Waiters::PumpAfter(Queue& queue, Clock::Duration delay) {
+  if (std::exchange(queue.held, true)) return;
+  auto pump = [this, name = queue.name]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+    const auto found = queues_.find(name);
+    if (found == queues_.end()) return;
+    found->second.held = false;
+    Pump(found->second);
+  };
+  parts_.executor.PostAfter(delay, Guarded(std::move(pump)));
 }
 
 // --- Time.

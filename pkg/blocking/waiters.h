@@ -108,7 +108,9 @@ class Waiters final : public pubsub::Receiver {
     bool ready = false;     // no try has found the key empty since the last signal
     size_t turns = 0;       // tries under way that it has started
     size_t batch = 1;       // how many it starts at once
+    size_t unclaimed = 0;   // elements of pushes whose pops had to wait for an older client
     bool rechecks = false;  // a timer will signal it
+    bool held = false;      // a timer will pump it
     bool has_untried = false;
     bool registered = false;  // the uplink knows of it
     bool lingers = false;     // it is in lingering_
@@ -131,6 +133,7 @@ class Waiters final : public pubsub::Receiver {
     routing::ClientHandle order = {};
     Step step = Step::kPop;      // the one under way
     bool followed_push = false;  // it began with kPopAfterPush
+    bool has_element = false;    // a push brings one for the pop under way
     size_t first = 0;            // the keys under way are [first, last)
     size_t last = 0;
     bool key_by_key = false;                             // owners or types have changed under it
@@ -179,6 +182,7 @@ class Waiters final : public pubsub::Receiver {
   // Whether a newcomer can leave its first try to a recheck.
   bool AwaitsRecheck(const Waiter& waiter) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void Pump(Queue& queue) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void PumpAfter(Queue& queue, Clock::Duration delay) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void Rest(Queue& queue) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void Arm() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void OnTime() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
@@ -196,11 +200,17 @@ class Waiters final : public pubsub::Receiver {
   bool ExpectsNothing(const Waiter& waiter) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   // Whether it has no pop under way, so that one may follow a push.
   static bool IsFree(const Waiter& waiter);
-  // Whether its pop would take an element that an older client of the queue should get.
-  static bool WouldPass(const Waiter& waiter, const Queue& queue);
+  // Whether it is blocked, and its try under way may find nothing. Younger clients wait for that.
+  static bool IsInDoubt(const Waiter& waiter);
+  // Returns how much longer their tries wait for it. Zero: they may go ahead.
+  Clock::Duration HoldOf(const Waiter& waiter) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  // Whether an older client of the queue sleeps, or holds it up from outside its batch.
+  bool WouldPass(const Waiter& waiter, const Queue& queue) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   // Appends the pushes of the moves that it sends to `pushes`.
-  void FollowIn(Queue& queue, size_t elements, const Sender& sender, std::vector<Push>& pushes)
+  void FollowIn(Queue& queue, const Push& push, const Sender& sender, std::vector<Push>& pushes)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  // Leaves a push's elements to the queue's next batch.
+  static void Defer(Queue& queue, size_t elements);
   // Returns false if the waiter's pop cannot go with a push to this queue.
   bool SendAfterPush(Waiter& waiter, const Queue& queue, const Sender& sender)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);

@@ -37,9 +37,10 @@ class WaitersTest : public ::testing::Test, Shards, pubsub::Uplink {
     executor_.RunReady();
   }
   // A router has queued these commands as one op.
-  void Pushed(std::initializer_list<std::string_view> lines) {
+  void Pushed(std::initializer_list<std::string_view> lines, size_t watches = 0) {
     routing::ShardOp op;
     op.transaction = std::make_unique<routing::Transaction>();
+    op.transaction->watches.resize(watches);
     for (const std::string_view line : lines) {
       const std::vector<std::string_view> args = redis::Words(line);
       op.transaction->commands.push_back({redis::FindCommand(args[0]), {}, 0});

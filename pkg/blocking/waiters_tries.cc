@@ -83,7 +83,8 @@ bool Waiters::ExpectsNothing(const Waiter& waiter) const {
   for (const Place& place : TriedPlaces(waiter)) {
     const Queue& queue = *place.queue;
     if (queue.forecast.busy() || queue.probe_bytes > kMaxProbeReplyBytes) return false;
-    if (queue.forecast.announced() && !WouldPass(waiter, queue)) return false;
+    const bool announced = queue.forecast.announced() || queue.unclaimed > 0;
+    if (announced && !WouldPass(waiter, queue)) return false;
   }
   if (!HasProbe(*waiter.request)) return false;
   return !redis::ReadsStreams(waiter.request->command()) ||
@@ -97,10 +98,28 @@ bool Waiters::IsFree(const Waiter& waiter) {
          (attempt == nullptr || (attempt->step == Step::kProbe && !attempt->followed_push));
 }
 
-bool Waiters::WouldPass(const Waiter& waiter, const Queue& queue) {
-  if (waiter.turn != nullptr || waiter.found_empty || waiter.gave_way) return false;
-  const Waiter& oldest = *queue.waiters.front();
-  return &oldest != &waiter && (queue.asleep > 0 || IsFree(oldest));
+bool Waiters::IsInDoubt(const Waiter& waiter) {
+  return waiter.found_empty && waiter.ending == Ending::kNotYet && waiter.current != nullptr &&
+         !waiter.current->has_element;
+}
+
+Clock::Duration Waiters::HoldOf(const Waiter& waiter) const {
+  if (!IsInDoubt(waiter) || Stalled(waiter.current->group)) return {};
+  return std::max<Clock::Duration>(waiter.current->began + kStallAfter - parts_.clock.Monotonic(),
+                                   {});
+}
+
+bool Waiters::WouldPass(const Waiter& waiter, const Queue& queue) const {
+  if (waiter.gave_way) return false;
+  size_t visited = 0;
+  for (const Waiter* older : queue.waiters) {
+    if (older == &waiter) return false;
+    if (older->current == nullptr) return true;
+    const bool same_batch = waiter.turn != nullptr && older->turn == waiter.turn;
+    if (!same_batch && HoldOf(*older) > Clock::Duration::zero()) return true;
+    if (++visited == kLargestBatch) break;
+  }
+  return queue.asleep > (waiter.current == nullptr ? 1 : 0);  // any other sleeper may be older
 }
 
 void Waiters::SendProbe(Waiter& waiter) {
@@ -122,7 +141,12 @@ void Waiters::SendProbe(Waiter& waiter) {
 void Waiters::SendPop(Waiter& waiter) {
   Try& attempt = *waiter.current;
   attempt.step = Step::kPop;
-  for (const Place& place : TriedPlaces(waiter)) place.queue->forecast.NotePopSent();
+  for (const Place& place : TriedPlaces(waiter)) {
+    Queue& queue = *place.queue;
+    queue.forecast.NotePopSent();
+    if (queue.unclaimed == 0 || std::exchange(attempt.has_element, true)) continue;
+    queue.unclaimed -= std::min<size_t>(queue.unclaimed, attempt.request->count());
+  }
   SubmitPop(attempt, {parts_.shards, parts_.submit_transaction}, attempt.order,
             ReplyTo(waiter.current));
   WatchTurn(waiter);
@@ -164,6 +188,7 @@ void Waiters::Follow(const routing::ShardOp& op, const Sender& sender) {
     const auto [position, is_new] = positions.try_emplace(push.signal, pushes.size());
     if (is_new) return pushes.push_back(std::move(push));
     pushes[position->second].elements += push.elements;
+    pushes[position->second].conditional |= push.conditional;
   });
   if (pushes.empty()) return;
   MutexLock lock(mu_);
@@ -171,27 +196,43 @@ void Waiters::Follow(const routing::ShardOp& op, const Sender& sender) {
   while (!pushes.empty()) {
     for (const Push& push : std::exchange(pushes, {})) {
       ForEachQueue(push.signal, [&](Queue& queue) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
-        if (!queue.wakes_all) FollowIn(queue, push.elements, sender, pushes);
+        if (!queue.wakes_all) FollowIn(queue, push, sender, pushes);
       });
     }
   }
 }
 
 // The push's signal serves the clients that this leaves out.
-void Waiters::FollowIn(Queue& queue, size_t elements, const Sender& sender,
+void Waiters::FollowIn(Queue& queue, const Push& push, const Sender& sender,
                        std::vector<Push>& pushes) {
+  uint64_t elements = push.elements;
   size_t visited = 0;
   for (Waiter* waiter : queue.waiters) {
     if (++visited > kLargestBatch) return;
-    if (!IsFree(*waiter)) continue;
+    if (!IsFree(*waiter)) {
+      if (!IsInDoubt(*waiter)) continue;
+      if (!push.conditional) Defer(queue, elements);
+      return;
+    }
     if (!SendAfterPush(*waiter, queue, sender)) return;
+    waiter->current->has_element = !push.conditional;
     const Request& request = *waiter->request;
     if (request.command().pop == redis::Pop::kListMove) {
       pushes.push_back(
-          {redis::SignalName(request.mode().database, request.key(1), redis::Awaited::kList)});
+          {redis::SignalName(request.mode().database, request.key(1), redis::Awaited::kList), 1,
+           push.conditional});
     }
-    if (--elements == 0) return queue.forecast.NoteFollowedPush();
+    if (elements <= request.count()) return queue.forecast.NoteFollowedPush();
+    elements -= request.count();
   }
+}
+
+// This counts as the push's signal. The end of the try in doubt pumps the queue.
+void Waiters::Defer(Queue& queue, size_t elements) {
+  if (queue.unclaimed == 0) queue.forecast.NoteFollowedPush();
+  queue.unclaimed = std::min(queue.unclaimed + elements, kLargestBatch);
+  ++queue.signals;
+  queue.ready = true;
 }
 
 bool Waiters::SendAfterPush(Waiter& waiter, const Queue& queue, const Sender& sender) {
@@ -244,6 +285,7 @@ void Waiters::OnReply(const TryRef& attempt, routing::Reply reply) {
   {
     MutexLock lock(mu_);
     if (attempt->step == Step::kPopAfterPush) --following_;
+    attempt->has_element = false;
     EndStall(attempt);
     if (attempt->reads_expiry) {
       const std::optional<std::chrono::milliseconds> left =
@@ -283,8 +325,9 @@ void Waiters::OnProbed(Waiter& waiter, std::string_view reply) {
   passed.empty() || waiter.ending != Ending::kNotYet ? SendPop(waiter) : GiveWay(waiter, passed);
 }
 
-// A newcomer has seen elements before their signal came. It tries again after the older clients.
+// The client has seen elements before their signal came. It tries again after the older clients.
 void Waiters::GiveWay(Waiter& waiter, const std::vector<Queue*>& queues) {
+  EndTurn(waiter);
   waiter.current = nullptr;
   waiter.gave_way = true;
   for (const Place& place : waiter.places) ++place.queue->asleep;
