@@ -1,11 +1,14 @@
 """The data is larger than the caches, and the disk's reads are slow or fail. It counts reads in flight, and measures no speed."""
 
 import contextlib
+import os
 import random
+import resource
 import select
 import signal
+import time
 
-from e2e.harness import run
+from e2e.harness import instrumented, procfs, run
 from e2e.harness.cluster import PATIENT_KV, Cluster, wait_for
 from e2e.harness.redis_client import Client, command
 from e2e.harness.slow_disk import SlowDisk
@@ -15,6 +18,8 @@ KEYS = 20_000
 THREADS = 16
 SMALL_CACHES = ["--block-cache=4MiB", "--value-cache=64KiB", "--key-cache=0", f"--prefetch-threads={THREADS}"]
 SIDE_BY_SIDE = 8  # three replicas without prefetches reach 3 or 4
+CROWD = 9_990  # max-clients is 10,000
+SPARE_DESCRIPTORS = 1000
 FETCHED = 'kdb_shard_prefetched_commands_total{outcome="fetched"}'
 
 
@@ -96,6 +101,33 @@ def reads_of_a_second(data, client):
     data.disk.delay_reads(1)
 
 
+def a_crowd(data: ColdData, client: Client) -> None:
+    """The disk would need ten minutes for all clients. Each gets an answer by its deadline, and none costs a thread."""
+    def threads(pid: int) -> int:
+        return len(os.listdir(f"/proc/{pid}/task"))
+
+    data.check(client, data.cold(200))
+    pids = [process["pid"] for kind in ("kv", "proxy") for process in data.cluster.processes(kind)]
+    before = {pid: (threads(pid), procfs.rss_bytes(pid)) for pid in pids}
+    keys = data.cold(min(CROWD, resource.getrlimit(resource.RLIMIT_NOFILE)[0] - SPARE_DESCRIPTORS))
+    with contextlib.ExitStack() as stack:
+        crowd = {key: stack.enter_context(Client(data.cluster.port)) for key in keys}
+        data.disk.delay_reads(1000)
+        for key, member in crowd.items():
+            member.send(command("GET", key))
+        end = time.monotonic() + instrumented.seconds(instrumented.limit(15))
+        for number, (key, member) in enumerate(crowd.items()):
+            reply = member.reply()
+            expect(f"{key} is right or late", reply == data.values[key] or reply[:8] == b"-TIMEOUT", True)
+            expect(f"{key} is answered in time", time.monotonic() < end, True)
+            for pid in pids if number % 100 == 0 else ():
+                more, mib = threads(pid) - before[pid][0], (procfs.rss_bytes(pid) - before[pid][1]) >> 20
+                expect(f"{more} more threads, {mib} MiB more", more <= 2 * THREADS and mib <= instrumented.memory(200), True)
+    data.disk.delay_reads(1)
+    key = data.cold(1)[0]
+    wait_for("a cold key after the crowd", lambda: client.run("GET", key) == data.values[key], 40)
+
+
 def failing_reads(data, client):
     """An I/O error ends the leader, and is never taken for a missing key."""
     data.check(client, data.cold(200))
@@ -113,12 +145,14 @@ def failing_reads(data, client):
 
 
 def cold_reads(test):
+    _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
     disk = SlowDisk(test.build, test.work / "disk")
     cluster = Cluster(test.build, test.work / "cluster", env=disk.env, kv_flags=[*PATIENT_KV, *SMALL_CACHES])
     with cluster, Client(cluster.port) as client:
         data = ColdData(cluster, disk)
         data.load(client)
-        for scene in (commands_and_replay, reads_of_a_second, failing_reads):
+        for scene in (commands_and_replay, reads_of_a_second, a_crowd, failing_reads):
             scene(data, client)
             test.say(f"{scene.__name__}: ok")
 
