@@ -73,6 +73,16 @@ TEST_F(PushesTest, APopReplacesAProbeAndTheTurnPassesOn) {
   EXPECT_THAT(Sent(), ElementsAre("blpop q 1", "exists q"));
 }
 
+TEST_F(PushesTest, AReplacedProbeStillRevealsABacklog) {
+  for (uint64_t client = 1; client <= 3; ++client)
+    Sleep(client, "blpop q " + std::to_string(client));
+  Happen(pubsub::Gap());
+  Pushed({"lpush q job"});
+  Answer(":1\r\n");
+  Pushed({"lpush q job"});
+  EXPECT_THAT(Sent(), ElementsAre("blpop q 1", "exists q", "blpop q 2", "blpop q 3"));
+}
+
 TEST_F(PushesTest, AMoveServesTheClientsOfItsDestination) {
   Sleep(1, "brpoplpush q r 0");
   Sleep(2, "brpoplpush r q 0");

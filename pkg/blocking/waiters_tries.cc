@@ -30,6 +30,13 @@ uint64_t OwnerOfKey(const Shards& shards, const Request& request, size_t key) {
   return shards.OwnerOf(shard::SlotOf(request.key(key), request.mode().database));
 }
 
+// Reads the reply to any form of the request's probe.
+bool ShowsElements(const Request& request, std::string_view reply) {
+  if (!redis::ReadsStreams(request.command())) return ReadProbeOfKeys(reply) == Finding::kElements;
+  return ReadProbeOfStreams(request, /*with_consumer=*/false, reply) == Finding::kElements ||
+         ReadProbeOfStreams(request, /*with_consumer=*/true, reply) == Finding::kElements;
+}
+
 }  // namespace
 
 void Waiters::BeginTry(Waiter& waiter) {
@@ -300,6 +307,15 @@ void Waiters::OnReply(const TryRef& attempt, routing::Reply reply) {
       }
       if (attempt->step == Step::kProbe) return OnProbed(*waiter, reply.bytes);
       return OnPopped(*waiter, std::move(reply.bytes), reply.kind);
+    }
+    // Frequent pushes replace every probe. A backlog would stay unnoticed if these did not count.
+    if (attempt->step == Step::kProbe && ShowsElements(request, reply.bytes)) {
+      const std::vector<Request::QueueId> ids = request.Queues();
+      for (size_t key = attempt->first; key < attempt->last; ++key) {
+        const auto found = queues_.find(ids[key].name);
+        if (found != queues_.end() && found->second.ready)
+          found->second.forecast.NoteProbeFoundElements();
+      }
     }
   }
   if (attempt->step != Step::kProbe && !KDB_MUTANT(late_element_dropped))
