@@ -280,9 +280,11 @@ void Waiters::Pump(Queue& queue) {
   }
   if (queue.turns > 0) return;
   // A further pop would be in doubt and defer more pushes, and under load that would never end.
-  const size_t batch = queue.unclaimed > 0 ? queue.unclaimed : queue.batch;
+  const bool claims = queue.unclaimed > 0;
+  const size_t batch = claims ? queue.unclaimed : queue.batch;
   for (Waiter* waiter : queue.waiters) {
     if (queue.turns == batch || queue.asleep == 0) return;
+    if (claims && queue.unclaimed == 0 && queue.turns > 0) return;
     if (waiter->current == nullptr) {
       StartTry(*waiter, BeginsStalled(*waiter, queue) ? nullptr : &queue);
     } else if (const Clock::Duration hold = HoldOf(*waiter); hold > Clock::Duration::zero()) {
@@ -310,6 +312,7 @@ void Waiters::Rest(Queue& queue) {
     queues_.erase(std::string(queue.name));
     return;
   }
+  queue.unclaimed = 0;
   queue.emptied = parts_.clock.Monotonic();
   if (std::exchange(queue.lingers, true)) return;
   lingering_.emplace_back(queue.emptied + kLinger, &queue);

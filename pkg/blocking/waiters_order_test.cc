@@ -91,6 +91,43 @@ TEST_F(OrderTest, ASlowTryHoldsUpOtherKeysOnlyForAWhile) {
   EXPECT_THAT(Sent(), ElementsAre("blpop far 1", "blpop q 2"));
 }
 
+TEST_F(OrderTest, PopsFollowPushesPastASlowTry) {
+  Sleep(1, "blpop far q 1");
+  Sleep(2, "blpop q 2");
+  Signal("far");
+  Pass(kStallAfter);
+  Pushed({"lpush q job"});
+  EXPECT_THAT(Sent(), ElementsAre("blpop far 1", "blpop q 2"));
+}
+
+TEST_F(OrderTest, OneDeferredPopClaimsAllElementsOfItsCount) {
+  Sleep(1, "blmpop 0 1 q left count 9");
+  Sleep(2, "blpop q 2");
+  Signal("q");
+  Pushed({"lpush q a b c"});
+  Answer(kNull);
+  EXPECT_THAT(Sent(), ElementsAre("blmpop 0 1 q left count 9"));
+}
+
+TEST_F(OrderTest, TheSignalCountsIfADeferredPopHasOvertakenItsPush) {
+  SleepAll(1);
+  Signal("q");
+  Pushed({"lpush q job"});
+  AnswerAll(kNull);
+  Signal("q");
+  EXPECT_THAT(Sent(), ElementsAre("blpop q 1"));
+}
+
+TEST_F(OrderTest, TheSignalsOfDeferredStreamEntriesStartNoTry) {
+  Sleep(1, "xreadgroup group g ann block 0 streams s >");
+  Signal("s", redis::Awaited::kStream);
+  for (int i = 0; i < 2; ++i) Pushed({"xadd s * a 1"});
+  Answer(kNull);
+  for (int i = 0; i < 2; ++i) Signal("s", redis::Awaited::kStream);
+  Answer(kNull);
+  EXPECT_THAT(Sent(), IsEmpty());
+}
+
 TEST_F(OrderTest, ANewcomerWaitsForThePopOfTheOnlyBlockedClient) {
   SleepAll(1);
   Signal("q");

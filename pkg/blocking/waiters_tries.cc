@@ -217,7 +217,7 @@ void Waiters::FollowIn(Queue& queue, const Push& push, const Sender& sender,
   for (Waiter* waiter : queue.waiters) {
     if (++visited > kLargestBatch) return;
     if (!IsFree(*waiter)) {
-      if (!IsInDoubt(*waiter)) continue;
+      if (HoldOf(*waiter) == Clock::Duration::zero()) continue;
       if (!push.conditional) Defer(queue, elements);
       return;
     }
@@ -236,7 +236,9 @@ void Waiters::FollowIn(Queue& queue, const Push& push, const Sender& sender,
 
 // This counts as the push's signal. The end of the try in doubt pumps the queue.
 void Waiters::Defer(Queue& queue, size_t elements) {
-  if (queue.unclaimed == 0) queue.forecast.NoteFollowedPush();
+  // A list signals only its first element, but a stream signals each entry.
+  const bool is_stream = redis::ReadsStreams(queue.waiters.front()->request->command());
+  if (queue.unclaimed == 0 || is_stream) queue.forecast.NoteFollowedPush();
   queue.unclaimed = std::min(queue.unclaimed + elements, kLargestBatch);
   ++queue.signals;
   queue.ready = true;
@@ -292,7 +294,7 @@ void Waiters::OnReply(const TryRef& attempt, routing::Reply reply) {
   {
     MutexLock lock(mu_);
     if (attempt->step == Step::kPopAfterPush) --following_;
-    attempt->has_element = false;
+    const bool expected_element = std::exchange(attempt->has_element, false);
     EndStall(attempt);
     if (attempt->reads_expiry) {
       const std::optional<std::chrono::milliseconds> left =
@@ -306,6 +308,10 @@ void Waiters::OnReply(const TryRef& attempt, routing::Reply reply) {
         return OnTimeout(*waiter, std::move(reply.bytes), reply.kind);
       }
       if (attempt->step == Step::kProbe) return OnProbed(*waiter, reply.bytes);
+      if (expected_element && FoundNothing(reply.bytes)) {
+        // A deferred pop can overtake another thread's push, whose signal must count then.
+        for (const Place& place : TriedPlaces(*waiter)) place.queue->forecast.NoteFailedPush();
+      }
       return OnPopped(*waiter, std::move(reply.bytes), reply.kind);
     }
     // Frequent pushes replace every probe. A backlog would stay unnoticed if these did not count.
