@@ -33,6 +33,12 @@ struct Prefetcher::Job {
 struct Prefetcher::Worker {
   explicit Worker(Executor& executor) : thread(executor) {}
 
+  // A miss in memory searches the engine's indexes in vain. So while commands are cold, only
+  // a sample of them tries memory first.
+  bool TriesMemory() const { return cold_streak < kColdStreak || cold_streak % kTryOneIn == 0; }
+
+  static constexpr uint64_t kColdStreak = 3, kTryOneIn = 8;
+  uint64_t cold_streak = 0;         // commands since the last one that memory answered
   std::unique_ptr<DryRun> dry_run;  // made on first use
   GatedExecutor thread;
 };
@@ -172,10 +178,12 @@ void Prefetcher::Fetch(Worker& worker, const Job& job, const PlannedCommand& com
   };
   if (!wanted()) return;
   if (worker.dry_run == nullptr) worker.dry_run = std::make_unique<DryRun>(parts_.state);
-  if (worker.dry_run->Run(command, /*memory_only=*/true, wanted).ok()) {
+  if (worker.TriesMemory() && worker.dry_run->Run(command, /*memory_only=*/true, wanted).ok()) {
+    worker.cold_streak = 0;
     parts_.disk.NoteNoWait();
     return cached_.Increment();
   }
+  ++worker.cold_streak;
   ++at_disk_;
   Wake(2);  // with one, the workers would start one after the other
   const absl::Status status = worker.dry_run->Run(command, /*memory_only=*/false, wanted);

@@ -141,6 +141,24 @@ TEST_F(PrefetchTest, AnAppendedEntryIsAppliedWithoutTheDisk) {
   EXPECT_TRUE(tasks_.empty());
 }
 
+TEST_F(PrefetchTest, TheElementsOfOneCommandAreFetchedSideBySide) {
+  for (const auto& [start, element] : {std::pair{"HMGET h", " f{}"},
+                                       {"HSET h", " f{} 9876543210"},
+                                       {"ZADD z XX", " {0}.5 m{0}"}}) {
+    std::string line = start;
+    for (int i = 0; i < 1000; i += 10) line += fmt::format(fmt::runtime(element), i);
+    Cool();
+    Prefetch({fmt::format("TYPE {}", start[0] == 'H' ? "h" : "z")});
+    SlowDown();
+    Append({line});
+    RunThreads();
+    EXPECT_EQ(most_at_once_, kThreads) << start;
+    const size_t prefetched = std::exchange(disk_reads_, 0);
+    Apply();
+    EXPECT_LE(disk_reads_, prefetched / 10) << start;  // parts may not split the same pages
+  }
+}
+
 TEST_F(PrefetchTest, ScriptsTransactionsAndLoansHaveTheirKeysFetched) {
   const std::string wants = wire::EncodeLoanMessage(
       wire::LoanOp{.kind = wire::LoanKind::kLend, .wants = {{.key = "k6"}}});
@@ -198,6 +216,7 @@ TEST_F(PrefetchTest, TheRaftRoleDoesNotWaitForASlowDisk) {
 }
 
 TEST_F(PrefetchTest, NeedlessPrefetchesEndThemselves) {
+  Prefetch(Numbered("GET k{}", 20));  // a thread stops trying memory first
   SlowDown();
   for (int i = 0; i < 5; ++i) Prefetch(Lines(1000, "GET k1"));
   EXPECT_FALSE(gauge_.slow());
@@ -215,6 +234,28 @@ TEST_F(PrefetchTest, OnlyTheOldestEntriesWait) {
   for (int i = 0; i < 6; ++i) Append({fmt::format("APPEND k{} {}", i, value)});
   RunThreads();
   EXPECT_EQ(Read(Numbered("GET k{}", 6), OnMiss::kSkipOp), "rrrrss");
+}
+
+TEST_F(PrefetchTest, OnlyTheFirstCommandsOfALongBatchAreFetched) {
+  Lines lines(kMaxPlannedCommands - 1, "GET k0");
+  lines.emplace_back("MGET k1 k2");
+  Prefetch(lines);
+  EXPECT_EQ(Read(Numbered("GET k{}", 3), OnMiss::kSkipOp), "rrs");
+}
+
+TEST_F(PrefetchTest, AWideCommandLeavesRoomForLaterOnes) {
+  std::string wide = "HMGET none";
+  for (size_t i = 0; i < 10 * kMaxPlannedCommands; ++i) wide += " f";
+  Prefetch({wide, "GET k1"});
+  EXPECT_EQ(Read({"GET k1"}, OnMiss::kSkipOp), "r");
+}
+
+TEST_F(PrefetchTest, ALargeBatchIsNotFetched) {
+  SlowDown();
+  const std::string word(Prefetcher::kMaxBatchBytes, 'v');
+  Append({"APPEND k0 " + word});
+  Prefetch({"GET k1", "HGET h " + word});
+  EXPECT_EQ(disk_reads_, 0U);
 }
 
 TEST_F(PrefetchTest, ADryRunReadsOnlyTheStartOfALargeValue) {
