@@ -110,6 +110,7 @@ def a_crowd(data: ColdData, client: Client) -> None:
     pids = [process["pid"] for kind in ("kv", "proxy") for process in data.cluster.processes(kind)]
     before = {pid: (threads(pid), procfs.rss_bytes(pid)) for pid in pids}
     keys = data.cold(min(CROWD, resource.getrlimit(resource.RLIMIT_NOFILE)[0] - SPARE_DESCRIPTORS))
+    print(f"the limit of descriptors allows {len(keys):,} clients", flush=True)
     with contextlib.ExitStack() as stack:
         crowd = {key: stack.enter_context(Client(data.cluster.port)) for key in keys}
         data.disk.delay_reads(1000)
