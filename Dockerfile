@@ -16,6 +16,8 @@ RUN apt-get update && DEBIAN_FRONTEND=noninteractive apt-get upgrade -y \
  && if [ -n "${LIBRARIES}" ]; then printf '%s\n' ${LIBRARIES}; else cat scripts/packages.txt; fi >/packages.txt \
  && scripts/deps.sh /packages.txt scripts/image_packages.txt
 COPY . .
+# 1 optimizes the programs by a training run, as `make pgo` does.
+ARG PGO
 RUN [ -n "${LIBRARIES}" ] || make image-programs
 
 FROM programs AS test

@@ -77,19 +77,33 @@ unit: build-deps  ## the unit tests alone; PKG=proxy: one package's, compiled so
 	@if [ "$${DEPS:-}" != skip ]; then scripts/deps.sh <(echo redis-server); fi
 	@scripts/unit.sh $(JOBS) "$(PKG)"
 
-package: build-deps  ## a Debian package of the programs, with systemd units: build/release/eraftkdb_*.deb
+# With PGO=1, the package, the archive, the image and the demo get the programs of `make pgo`.
+SHIPPED = build/$(if $(filter 1,$(PGO)),pgo,release)
+.PHONY: pgo shipped-programs
+pgo: build-deps  ## faster programs in build/pgo/bin, optimized by a training run (x86-64); PGO=1 gives them to package, archive, image and release
+	@if [ "$${DEPS:-}" != skip ]; then scripts/deps.sh <(printf '%s\n' libclang-rt-dev lld llvm); fi
+	@scripts/pgo.sh $(JOBS)
+
+ifeq ($(PGO),1)
+# The image's own make would start a second training.
+.NOTPARALLEL:
+shipped-programs: pgo
+else
+shipped-programs: build-deps
 	$(call build_preset,release,binaries)
-	@rm -f build/release/eraftkdb_*.deb
-	@cd build/release && cpack -G DEB >package.log 2>&1 || { cat package.log; exit 1; }
-	@ls build/release/eraftkdb_*.deb
+endif
+
+package: shipped-programs  ## a Debian package of the programs, with systemd units: build/release/eraftkdb_*.deb
+	@rm -f $(SHIPPED)/eraftkdb_*.deb
+	@cd $(SHIPPED) && cpack -G DEB >package.log 2>&1 || { cat package.log; exit 1; }
+	@ls $(SHIPPED)/eraftkdb_*.deb
 
 package-test: deps package  ## install it in a clean Debian and run a cluster from it (root; else skipped, with the reason)
-	@cmake/packaging/package_test.sh build/release/eraftkdb_*.deb || [ $$? -eq 77 ]
+	@cmake/packaging/package_test.sh $(SHIPPED)/eraftkdb_*.deb || [ $$? -eq 77 ]
 
-ARCHIVE = build/release/eraftkdb_$(VERSION)_linux_$$(dpkg --print-architecture).tar.gz
-archive: build-deps  ## the programs with their libraries, for any Linux and without root: build/release/eraftkdb_*.tar.gz
-	$(call build_preset,release,binaries)
-	@scripts/archive.sh build/release/bin $(ARCHIVE)
+ARCHIVE = $(SHIPPED)/eraftkdb_$(VERSION)_linux_$$(dpkg --print-architecture).tar.gz
+archive: shipped-programs  ## the programs with their libraries, for any Linux and without root: build/release/eraftkdb_*.tar.gz
+	@scripts/archive.sh $(SHIPPED)/bin $(ARCHIVE)
 	@ls $(ARCHIVE)
 
 archive-test: archive  ## unpack it and run a standalone from it
@@ -98,17 +112,17 @@ archive-test: archive  ## unpack it and run a standalone from it
 image:  ## a container image of all programs, eraftkdb/eraftkdb:VERSION; IMAGE_TARGET=minimal: no shell; BASE=IMAGE (debian:bookworm-slim)
 	@MAKE='$(MAKE)' scripts/image.sh $(IMAGE)
 
-image-programs: build-deps
-	$(call build_preset,release,binaries kdb-operator)
+image-programs: shipped-programs
+	@cmake --build $(SHIPPED) -j $(JOBS) --target kdb-operator
 	@rm -rf build/image/bin
-	@install -D --strip -t build/image/bin build/release/bin/{kdb-kv,kdb-meta,kdb-proxy,kdb-operator,kdbctl,kdb-backup}
+	@install -D --strip -t build/image/bin $(SHIPPED)/bin/{kdb-kv,kdb-meta,kdb-proxy,kdb-operator,kdbctl,kdb-backup}
 
 image-test: image  ## run it as a standalone: a session, a kill, another host name and user, health
 	@scripts/image_test.sh $(IMAGE)
 
 release: export PATH := $(PATH):$(CURDIR)/build/tools
 release: package archive image  ## all files of a release in build/dist (needs Docker and helm); IMAGE=NAME:VERSION: the image that they name
-	@scripts/release.sh build/release $(VERSION) $(IMAGE) build/dist
+	@scripts/release.sh $(SHIPPED) $(VERSION) $(IMAGE) build/dist
 
 kind-up:  ## Kubernetes in Docker, by kind: 4 nodes that have the image; KIND_IMAGE=IMAGE of the nodes (kind's own)
 	@scripts/kind.sh up $(IMAGE)
@@ -191,8 +205,12 @@ e2e:  ## cases on the Kubernetes cluster of make kind-up: build/e2e/report.md; C
 	  go test -mod=readonly -count=1 -timeout 0 -v -run '^TestCases$$' .
 
 demo: build-deps  ## a cluster on this machine and a first session (CHECK=1: compare and stop; DEMO_GROUPS=3: two spare groups)
+ifeq ($(PGO),1)
+	@$(MAKE) --no-print-directory pgo
+else
 	$(call build_preset,release,demo_binaries)
-	@build/release/bin/kdbctl demo --dir $(DEMO_DIR) --port $(DEMO_PORT) --groups $(DEMO_GROUPS) \
+endif
+	@$(SHIPPED)/bin/kdbctl demo --dir $(DEMO_DIR) --port $(DEMO_PORT) --groups $(DEMO_GROUPS) \
 	  --script cmd/kdbctl/demo.transcript $(if $(CHECK),--check)
 
 .PHONY: docs

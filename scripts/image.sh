@@ -17,7 +17,7 @@ docker info >/dev/null 2>&1 || die "no Docker engine answers: start it, or check
 
 build() {
   docker build --tag "$image" ${IMAGE_TARGET:+--target "$IMAGE_TARGET"} --build-arg "BASE=$base" --build-arg "VERSION=${image##*:}" \
-    --build-arg "REVISION=$(git rev-parse HEAD 2>/dev/null || echo unknown)" "$@" .
+    --build-arg "REVISION=$(git rev-parse HEAD 2>/dev/null || echo unknown)" --build-arg "PGO=${PGO:-}" "$@" .
 }
 
 build_from_host() {

@@ -40,8 +40,8 @@ jobs:
     strategy:
       matrix:
         include:
-          - {architecture: amd64, runner: ubuntu-24.04}
-          - {architecture: arm64, runner: ubuntu-24.04-arm}
+          - {architecture: amd64, runner: ubuntu-24.04, pgo: 1}
+          - {architecture: arm64, runner: ubuntu-24.04-arm, pgo: 0}
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 120
     env:
@@ -50,9 +50,9 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
-      - run: .github/in-debian make kube-tools TOOLS=helm release IMAGE="$IMAGE"
+      - run: .github/in-debian make kube-tools TOOLS=helm release IMAGE="$IMAGE" PGO=${{ matrix.pgo }}
       - name: Run a cluster of these programs
-        run: .github/in-debian make demo CHECK=1
+        run: .github/in-debian make demo CHECK=1 PGO=${{ matrix.pgo }}
       - run: .github/in-debian make core-test-deps unit
       - uses: actions/upload-artifact@v4
         with:
