@@ -40,7 +40,7 @@ class WaitersTest : public ::testing::Test, Shards, pubsub::Uplink {
   void Pushed(std::initializer_list<std::string_view> lines, size_t watches = 0) {
     routing::ShardOp op;
     op.transaction = std::make_unique<routing::Transaction>();
-    op.transaction->watches.resize(watches);
+    op.transaction->watches.assign(watches, {"watched", 1});
     for (const std::string_view line : lines) {
       const std::vector<std::string_view> args = redis::Words(line);
       op.transaction->commands.push_back({redis::FindCommand(args[0]), {}, 0});
