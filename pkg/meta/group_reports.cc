@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <string>
 
 #include "pkg/base/apply_levels.h"
@@ -9,9 +10,17 @@
 #include "pkg/meta/catalog_rules.h"
 #include "pkg/meta/moves/move_rules.h"
 #include "pkg/meta/slot_owners.h"
+#include "pkg/shard/slot.h"
 
 namespace kdb::meta {
 namespace {
+
+// Readers use the slots as indexes.
+bool HasValidSlots(const auto& rows) {
+  return rows.size() <= static_cast<int>(shard::kSlots) &&
+         std::all_of(rows.begin(), rows.end(),
+                     [](const auto& row) { return row.slot() < shard::kSlots; });
+}
 
 metapb::GroupUsage UsageIn(const metapb::ReportRequest& report) {
   metapb::GroupUsage usage;
@@ -24,6 +33,9 @@ metapb::GroupUsage UsageIn(const metapb::ReportRequest& report) {
   usage.set_no_room(report.no_room());
   usage.set_apply_level(report.apply_level());
   usage.set_sessions(report.sessions());
+  if (report.has_weight() && HasValidSlots(report.weight().heavy())) {
+    *usage.mutable_weight() = report.weight();
+  }
   return usage;
 }
 
@@ -53,7 +65,13 @@ void GroupReports::Record(const metapb::ReportRequest& report, const catalog::Ca
   }
   MutexLock lock(mu_);
   Report& last = reports_[report.gid()];
-  if (kept.term >= last.term) last = std::move(kept);
+  if (kept.term < last.term) return;
+  if (report.has_slot_stats() && HasValidSlots(report.slot_stats().slots())) {
+    kept.slot_stats = report.slot_stats();
+  } else if (report.has_weight()) {
+    kept.slot_stats = std::move(last.slot_stats);
+  }
+  last = std::move(kept);
 }
 
 void GroupReports::Follow(const metalog::State& state) {
@@ -172,6 +190,14 @@ std::vector<metapb::GroupUsage> GroupReports::Usage(const catalog::Catalog& cata
     groups.emplace_back(report->second.usage).set_age_ms(static_cast<uint64_t>(age));
   }
   return groups;
+}
+
+void GroupReports::FillSlotStats(metapb::ListWeightsReply& reply) const {
+  MutexLock lock(mu_);
+  for (const auto& [gid, report] : reports_) {
+    if (FreshLocked(gid) == nullptr || !report.slot_stats) continue;
+    (*reply.mutable_slot_stats())[gid] = *report.slot_stats;
+  }
 }
 
 std::vector<rescuepb::HeardGroup> GroupReports::Heard() const {

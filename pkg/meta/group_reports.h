@@ -6,6 +6,7 @@
 #include <chrono>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -48,6 +49,7 @@ class GroupReports {
 
   metapb::MoveProgress ProgressOf(const catalog::Move& move) const;
   std::vector<metapb::GroupUsage> Usage(const catalog::Catalog& catalog) const;
+  void FillSlotStats(metapb::ListWeightsReply& reply) const;
   GroupCounts CrossSlotCounts(const catalog::Catalog& catalog) const;
   std::vector<rescuepb::HeardGroup> Heard() const;
 
@@ -60,6 +62,7 @@ class GroupReports {
     uint64_t undeclared_scripts = 0;
     uint64_t whole_database_calls = 0;
     std::map<std::pair<uint64_t, uint64_t>, metapb::MoveProgress> moves;  // by (index, to)
+    std::optional<metapb::SlotStats> slot_stats = std::nullopt;
   };
 
   // nullptr when the group has no fresh report.

@@ -126,6 +126,14 @@ grpc::ServerUnaryReactor* MetaService::ListMoves(grpc::CallbackServerContext* co
   });
 }
 
+grpc::ServerUnaryReactor* MetaService::ListWeights(grpc::CallbackServerContext* context,
+                                                   const metapb::ListWeightsRequest* request,
+                                                   metapb::ListWeightsReply* reply) {
+  return RunOn(parts_.long_calls, context, [this, request, reply](SteadyTime deadline) {
+    return parts_.operations.ListWeights(*request, deadline, reply);
+  });
+}
+
 grpc::ServerUnaryReactor* MetaService::ListCrossSlot(grpc::CallbackServerContext* context,
                                                      const metapb::ListCrossSlotRequest* request,
                                                      metapb::ListCrossSlotReply* reply) {

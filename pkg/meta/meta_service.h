@@ -57,6 +57,9 @@ class MetaService final : public metapb::Meta::CallbackService {
   grpc::ServerUnaryReactor* ListMoves(grpc::CallbackServerContext* context,
                                       const metapb::ListMovesRequest* request,
                                       metapb::ListMovesReply* reply) override;
+  grpc::ServerUnaryReactor* ListWeights(grpc::CallbackServerContext* context,
+                                        const metapb::ListWeightsRequest* request,
+                                        metapb::ListWeightsReply* reply) override;
   grpc::ServerUnaryReactor* ListCrossSlot(grpc::CallbackServerContext* context,
                                           const metapb::ListCrossSlotRequest* request,
                                           metapb::ListCrossSlotReply* reply) override;

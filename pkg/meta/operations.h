@@ -40,6 +40,8 @@ class Operations {
                            metapb::CancelMovesReply* reply);
   absl::Status ListMoves(const metapb::ListMovesRequest& request, SteadyTime deadline,
                          metapb::ListMovesReply* reply);
+  absl::Status ListWeights(const metapb::ListWeightsRequest& request, SteadyTime deadline,
+                           metapb::ListWeightsReply* reply);
   absl::Status ListCrossSlot(const metapb::ListCrossSlotRequest& request, SteadyTime deadline,
                              metapb::ListCrossSlotReply* reply);
   absl::Status ForgetCommands(const metapb::ForgetCommandsRequest& request, SteadyTime deadline);

@@ -4,10 +4,12 @@
 
 #include <algorithm>
 #include <functional>
+#include <tuple>
 #include <utility>
 #include <vector>
 
 #include "pkg/base/status.h"
+#include "pkg/shard/slot.h"
 
 namespace kdb::meta {
 namespace {
@@ -76,6 +78,15 @@ void ListMostFrequent(const PatternSums& sums, metapb::ListCrossSlotReply& reply
   }
 }
 
+void CopyHotKeys(const metapb::ReportProxyRequest& report, metapb::ReportProxyRequest& copy) {
+  copy.set_counts_hot_keys(report.counts_hot_keys());
+  for (const metapb::HotKey& hot : report.hot_keys()) {
+    if (copy.hot_keys_size() == ProxyReports::kMaxHotKeys) break;
+    if (hot.key().size() > ProxyReports::kMaxText || hot.slot() >= shard::kSlots) continue;
+    (*copy.add_hot_keys() = hot).DiscardUnknownFields();
+  }
+}
+
 // The share counts commands with keys in several slots, which need not be in several groups.
 void JudgeShare(metapb::ListCrossSlotReply& reply) {
   if (reply.commands() == 0) return;
@@ -121,6 +132,7 @@ absl::Status ProxyReports::Record(const metapb::ReportProxyRequest& report) {
     KDB_RETURN_IF_ERROR(CheckName("command", pattern.command()));
     CopyBounded(pattern, kept.counted.add_patterns());
   }
+  CopyHotKeys(report, kept.counted);
   MutexLock lock(mu_);
   if (!reports_.contains(report.proxy())) {
     ForgetSilentLocked();
@@ -143,6 +155,26 @@ void ProxyReports::ForgetSilentLocked() {
 
 bool ProxyReports::HasHeardAllLocked(uint64_t term) const {
   return term == term_ && clock_.Now() - hears_all_since_ >= kHearAllWithin;
+}
+
+void ProxyReports::FillHotKeys(metapb::ListWeightsReply& reply) {
+  std::map<std::tuple<uint32_t, std::string, uint32_t>, metapb::HotKey> sums;
+  MutexLock lock(mu_);
+  for (const auto& [_, report] : reports_) {
+    if (clock_.Now() - report.at > kHearAllWithin) continue;
+    if (!report.counted.counts_hot_keys()) reply.set_older_proxies(reply.older_proxies() + 1);
+    for (const metapb::HotKey& hot : report.counted.hot_keys()) {
+      metapb::HotKey& sum = sums[{hot.database(), hot.key(), hot.slot()}];
+      const uint64_t rate = SaturatedSum(sum.commands_per_second(), hot.commands_per_second());
+      (sum = hot).set_commands_per_second(rate);
+    }
+  }
+  std::multimap<uint64_t, const metapb::HotKey*, std::greater<>> by_rate;
+  for (const auto& [_, sum] : sums) by_rate.emplace(sum.commands_per_second(), &sum);
+  for (const auto& [_, sum] : by_rate) {
+    if (reply.hot_keys_size() == kMaxHotKeys) break;
+    *reply.add_hot_keys() = *sum;
+  }
 }
 
 void ProxyReports::FillSurvey(uint64_t term, rescuepb::SurveyReply& reply) {

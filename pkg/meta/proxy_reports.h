@@ -1,5 +1,6 @@
 // The proxies' counts of commands with keys in several slots. Only meta's leader has them, and only
 // in memory: every report repeats all that its proxy has counted since it started.
+// Reports also name the hot keys of the last few seconds.
 #pragma once
 
 #include <chrono>
@@ -38,6 +39,7 @@ class ProxyReports {
   static constexpr char kUndeclared[] = "eval (undeclared keys)";
   static constexpr char kWholeDatabase[] = "eval (whole database)";
   static constexpr int kMaxPatterns = 64;  // per report and per reply; more are dropped
+  static constexpr int kMaxHotKeys = 64;   // likewise
   // A round costs several times a plain command, so this share already takes much of the capacity.
   static constexpr uint32_t kManyAtomicPercent = 10;
   static constexpr uint64_t kFewestCommandsToJudge = 1000;
@@ -55,6 +57,8 @@ class ProxyReports {
   metapb::ListCrossSlotReply List(uint64_t term, const GroupCounts& groups);
   // Returns the names of the rows of List that need one group.
   std::set<std::string> OneGroupCommands(const GroupCounts& groups);
+  // Adds the hot keys of recent reports, and counts the proxies that cannot report any.
+  void FillHotKeys(metapb::ListWeightsReply& reply);
   // Adds the proxies and their catalog versions.
   void FillSurvey(uint64_t term, rescuepb::SurveyReply& reply);
 

@@ -48,6 +48,7 @@ constexpr Rule kMethods[] = {
     {"/kdb.metapb.Meta/Report", kKv},
     {"/kdb.metapb.Meta/ReportProxy", kProxy},
     {"/kdb.metapb.Meta/ListMoves", kAdmins | kProxy},
+    {"/kdb.metapb.Meta/ListWeights", kAdmins | kProxy},
     {"/kdb.metapb.Meta/ListCrossSlot", kAdmins},
     {"/kdb.metapb.Meta/ForgetCommands", kAdmins, kAudited},
     {"/kdb.metapb.Meta/ListUsers", kAdmins | kProxy},

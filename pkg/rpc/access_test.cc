@@ -150,8 +150,8 @@ TEST_F(AccessTest, EachRoleAtAKvServer) {
   EXPECT_EQ(Usable(ca_.Require(Role::kKv)),
             ReadsAnd({"Admin/AcceptBirth", "Meta/Report", "Gossip/Tell", "R", "S", "C"}));
   EXPECT_EQ(Usable(ca_.Require(Role::kProxy)),
-            ReadsAnd({"Meta/ReportProxy", "Meta/ListMoves", "Meta/Join", "Meta/Leave", "Meta/Move",
-                      "Meta/ListUsers", "Meta/ChangeUsers", "C", "P"}));
+            ReadsAnd({"Meta/ReportProxy", "Meta/ListMoves", "Meta/ListWeights", "Meta/Join",
+                      "Meta/Leave", "Meta/Move", "Meta/ListUsers", "Meta/ChangeUsers", "C", "P"}));
   EXPECT_EQ(Usable(ca_.Require(Role::kAdmin)),
             AdminCallsAnd(BackupCallsAnd({"C", "Copies/Fence", "Rescue/Step"})));
   EXPECT_EQ(Usable(ca_.Require(Role::kBackup)), ReadsAnd(BackupCallsAnd({})));

@@ -145,6 +145,12 @@ absl::StatusOr<metapb::ListMovesReply> MetaClient::ListMoves(Timeout timeout) {
   return Run(&Stub::ListMoves, metapb::ListMovesRequest(), timeout);
 }
 
+absl::StatusOr<metapb::ListWeightsReply> MetaClient::ListWeights(bool slot_stats, Timeout timeout) {
+  metapb::ListWeightsRequest request;
+  request.set_slot_stats(slot_stats);
+  return Run(&Stub::ListWeights, request, timeout);
+}
+
 absl::StatusOr<metapb::ListCrossSlotReply> MetaClient::ListCrossSlot(Timeout timeout) {
   return Run(&Stub::ListCrossSlot, metapb::ListCrossSlotRequest(), timeout);
 }

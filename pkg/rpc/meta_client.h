@@ -58,10 +58,11 @@ class MetaClient {
   absl::Status Leave(uint64_t gid, Timeout timeout);
   // Returns when the group serves the slots that had no owner, and a move of the others is logged.
   absl::Status Move(uint64_t gid, const std::vector<uint32_t>& slots, Timeout timeout);
-  // These four are described in proto/meta.proto.
+  // These are described in proto/meta.proto.
   absl::Status SetGroups(const std::vector<uint64_t>& gids, Timeout timeout);
   absl::StatusOr<metapb::CancelMovesReply> CancelMoves(uint64_t index, Timeout timeout);
   absl::StatusOr<metapb::ListMovesReply> ListMoves(Timeout timeout);
+  absl::StatusOr<metapb::ListWeightsReply> ListWeights(bool slot_stats, Timeout timeout);
   absl::StatusOr<metapb::ListCrossSlotReply> ListCrossSlot(Timeout timeout);
   absl::Status ForgetCommands(const std::vector<std::string>& commands, Timeout timeout);
   // gid 0: the meta group. `target`: a member's Raft id.

@@ -138,6 +138,21 @@ absl::Status Operations::ListMoves(const metapb::ListMovesRequest& request, Stea
   return absl::OkStatus();
 }
 
+absl::Status Operations::ListWeights(const metapb::ListWeightsRequest& request, SteadyTime deadline,
+                                     metapb::ListWeightsReply* reply) {
+  KDB_ASSIGN_OR_RETURN(const StatePtr state, Fresh(request.cluster_id(), deadline));
+  *reply->mutable_catalog() = state->catalog();
+  for (const metapb::GroupUsage& usage : reports_.groups.Usage(state->catalog())) {
+    *reply->add_groups() = usage;
+  }
+  if (request.slot_stats()) {
+    reports_.groups.FillSlotStats(*reply);
+  } else {
+    reports_.proxies.FillHotKeys(*reply);
+  }
+  return absl::OkStatus();
+}
+
 absl::Status Operations::ListCrossSlot(const metapb::ListCrossSlotRequest& request,
                                        SteadyTime deadline, metapb::ListCrossSlotReply* reply) {
   KDB_ASSIGN_OR_RETURN(const StatePtr state, Fresh(request.cluster_id(), deadline));
