@@ -18,8 +18,10 @@ inline constexpr uint32_t kRecoveryLevel = 3;
 inline constexpr uint32_t kRescueLevel = 4;
 // The level that brings remembered commands.
 inline constexpr uint32_t kRememberLevel = 5;
+// The level that brings plans by weight, pins and the balancer.
+inline constexpr uint32_t kBalanceLevel = 6;
 
 // The newest level that this program applies.
-inline constexpr uint32_t kApplyLevel = 5;
+inline constexpr uint32_t kApplyLevel = 6;
 
 }  // namespace kdb::meta

@@ -266,7 +266,7 @@ class Script {
   void FillPlan(metalog::PlanMoves& plan) {
     const catalog::Catalog& catalog = state().catalog();
     if (catalog.plan_due() && Byte() % 4 != 0) {
-      plan = EvenPlan(state(), std::vector(catalog.wanted().begin(), catalog.wanted().end()));
+      plan = SpreadPlan(state(), std::vector(catalog.wanted().begin(), catalog.wanted().end()));
       return plan.set_due_at(catalog.version());
     }
     const Owners owners = OwnersOf(catalog);

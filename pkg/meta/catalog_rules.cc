@@ -9,6 +9,7 @@
 #include "absl/status/status.h"
 #include "pkg/base/status.h"
 #include "pkg/member/member_plan.h"
+#include "pkg/meta/balance/balance_rules.h"
 #include "pkg/meta/catalog_checks.h"
 #include "pkg/meta/cordons.h"
 #include "pkg/meta/moves/move_rules.h"
@@ -70,6 +71,10 @@ class Rules {
         return Changed(ApplySlotsMoved(command.slots_moved(), state_->mutable_catalog()));
       case metalog::Command::kSetGroups:
         return Changed(ApplySetGroups(command.set_groups(), state_));
+      case metalog::Command::kSetBalance:
+        return Changed(ApplySetBalance(command.set_balance(), state_->mutable_catalog()));
+      case metalog::Command::kStartBalanceMove:
+        return Changed(ApplyStartBalanceMove(command.start_balance_move(), index_, state_));
       case metalog::Command::kChangeUsers:
         return Changed(ApplyChangeUsers(command.change_users(), index_, state_->mutable_catalog()));
       case metalog::Command::kRecover:
@@ -378,6 +383,10 @@ metalog::Result ApplyCommand(const metalog::Command& command, uint64_t index,
 
 // Not the newest level: members of an earlier release apply what they know.
 uint32_t LevelOf(const metalog::Command& command) {
+  if (command.has_set_balance() || command.has_start_balance_move() ||
+      !command.set_groups().goal().empty() || command.recover().catalog().has_balance()) {
+    return kBalanceLevel;
+  }
   if (command.has_remember_commands() || command.has_forget_commands()) return kRememberLevel;
   const catalog::Catalog& recovered = command.recover().catalog();
   const bool rescues =

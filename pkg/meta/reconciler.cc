@@ -133,12 +133,12 @@ absl::Status Reconciler::PlanSpread(const metalog::State& state) {
   }
   metalog::Command command;
   metalog::PlanMoves& plan = *command.mutable_plan_moves();
-  plan = EvenPlan(state, {catalog.wanted().data(), static_cast<size_t>(catalog.wanted_size())});
+  plan = SpreadPlan(state, {catalog.wanted().data(), static_cast<size_t>(catalog.wanted_size())});
   plan.set_due_at(catalog.version());
   KDB_RETURN_IF_ERROR(Propose(command));
   int slots = 0;
   for (const metalog::PlanMoves::Step& step : plan.steps()) slots += step.slots_size();
-  logger_->info("planned an even spread over groups {}: {} slots get a new owner",
+  logger_->info("planned a spread over groups {}: {} slots get a new owner",
                 fmt::join(catalog.wanted(), ","), slots);
   Kick();  // the plan may have assigned slots
   return absl::OkStatus();

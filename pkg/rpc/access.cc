@@ -60,6 +60,8 @@ constexpr Rule kMethods[] = {
     {"/kdb.metapb.Meta/Bootstrap", kAdmins, kAudited},
     {"/kdb.metapb.Meta/Register", kAdmins, kAudited},
     {"/kdb.metapb.Meta/SetGroups", kAdmins, kAudited},
+    {"/kdb.metapb.Meta/PlanGroups", kAdmins},
+    {"/kdb.metapb.Meta/SetBalance", kAdmins, kAudited},
     {"/kdb.metapb.Meta/CancelMoves", kAdmins, kAudited},
     {"/kdb.metapb.Meta/TransferLeader", kAdmins, kAudited},
     {"/kdb.metapb.Meta/Cordon", kAdmins, kAudited},

@@ -129,10 +129,24 @@ absl::Status MetaClient::Move(uint64_t gid, const std::vector<uint32_t>& slots, 
   return Run<metapb::MoveRequest, metapb::MoveReply>(&Stub::Move, request, timeout).status();
 }
 
-absl::Status MetaClient::SetGroups(const std::vector<uint64_t>& gids, Timeout timeout) {
+absl::Status MetaClient::SetGroups(const std::vector<uint64_t>& gids, Timeout timeout,
+                                   metapb::SetGroupsReply* reply) {
   metapb::SetGroupsRequest request;
   request.mutable_gids()->Assign(gids.begin(), gids.end());
-  return Run(&Stub::SetGroups, request, timeout).status();
+  const absl::StatusOr<metapb::SetGroupsReply> answer = Run(&Stub::SetGroups, request, timeout);
+  if (answer.ok() && reply != nullptr) *reply = *answer;
+  return answer.status();
+}
+
+absl::StatusOr<metapb::Plan> MetaClient::PlanGroups(const std::vector<uint64_t>& gids,
+                                                    Timeout timeout) {
+  metapb::SetGroupsRequest request;
+  request.mutable_gids()->Assign(gids.begin(), gids.end());
+  return Run(&Stub::PlanGroups, request, timeout);
+}
+
+absl::Status MetaClient::SetBalance(const metapb::SetBalanceRequest& request, Timeout timeout) {
+  return Run(&Stub::SetBalance, request, timeout).status();
 }
 
 absl::StatusOr<metapb::CancelMovesReply> MetaClient::CancelMoves(uint64_t index, Timeout timeout) {

@@ -59,7 +59,10 @@ class MetaClient {
   // Returns when the group serves the slots that had no owner, and a move of the others is logged.
   absl::Status Move(uint64_t gid, const std::vector<uint32_t>& slots, Timeout timeout);
   // These are described in proto/meta.proto.
-  absl::Status SetGroups(const std::vector<uint64_t>& gids, Timeout timeout);
+  absl::Status SetGroups(const std::vector<uint64_t>& gids, Timeout timeout,
+                         metapb::SetGroupsReply* reply = nullptr);
+  absl::StatusOr<metapb::Plan> PlanGroups(const std::vector<uint64_t>& gids, Timeout timeout);
+  absl::Status SetBalance(const metapb::SetBalanceRequest& request, Timeout timeout);
   absl::StatusOr<metapb::CancelMovesReply> CancelMoves(uint64_t index, Timeout timeout);
   absl::StatusOr<metapb::ListMovesReply> ListMoves(Timeout timeout);
   absl::StatusOr<metapb::ListWeightsReply> ListWeights(bool slot_stats, Timeout timeout);

@@ -1,7 +1,8 @@
 #include "pkg/shard/rebalance.h"
 
-#include <algorithm>
 #include <map>
+#include <set>
+#include <tuple>
 #include <utility>
 
 #include "pkg/base/check.h"
@@ -10,16 +11,21 @@ namespace kdb::shard {
 namespace {
 
 // How many slots each listed group will have. The larger shares go to the groups that have most.
-std::map<uint64_t, size_t> EvenShares(const SlotGroups& owners, std::span<const uint64_t> gids) {
-  std::map<uint64_t, size_t> held;
-  for (uint64_t gid : owners) ++held[gid];
-  std::vector<uint64_t> by_size(gids.begin(), gids.end());
-  std::sort(by_size.begin(), by_size.end(), [&held](uint64_t a, uint64_t b) {
-    return std::pair(held[b], a) < std::pair(held[a], b);
-  });
-  std::map<uint64_t, size_t> shares;
-  for (size_t i = 0; i < by_size.size(); ++i) {
-    shares[by_size[i]] = kSlots / by_size.size() + (i < kSlots % by_size.size() ? 1 : 0);
+std::map<uint64_t, size_t> EvenShares(const SlotGroups& owners, std::span<const uint64_t> gids,
+                                      const SlotMask& fixed) {
+  std::map<uint64_t, size_t> held, shares;
+  for (Slot slot = 0; slot < kSlots; ++slot) {
+    ++held[owners[slot]];
+    if (fixed[slot]) ++shares[owners[slot]];
+  }
+  const auto rank = [&](uint64_t gid) { return std::tuple(shares[gid], kSlots - held[gid], gid); };
+  std::set<std::tuple<size_t, size_t, uint64_t>> queue;
+  for (uint64_t gid : gids) queue.insert(rank(gid));
+  for (size_t dealt = fixed.count(); dealt < kSlots; ++dealt) {
+    const uint64_t gid = std::get<2>(*queue.begin());
+    queue.erase(queue.begin());
+    ++shares[gid];
+    queue.insert(rank(gid));
   }
   return shares;
 }
@@ -27,24 +33,45 @@ std::map<uint64_t, size_t> EvenShares(const SlotGroups& owners, std::span<const 
 }  // namespace
 
 std::vector<PlannedMove> PlanRebalance(const SlotGroups& owners, std::span<const uint64_t> gids) {
+  return MovesBetween(owners, EvenLayout(owners, gids, {}));
+}
+
+SlotGroups EvenLayout(const SlotGroups& owners, std::span<const uint64_t> gids,
+                      const SlotMask& fixed) {
   KDB_CHECK(!gids.empty() && gids.size() <= kSlots, "a plan for {} groups", gids.size());
-  std::map<uint64_t, size_t> room = EvenShares(owners, gids);
-  KDB_CHECK(room.size() == gids.size() && !room.contains(0), "a plan names a group twice, or 0");
+  std::map<uint64_t, size_t> shares = EvenShares(owners, gids, fixed);
+  KDB_CHECK(shares.size() == gids.size() && !shares.contains(0),
+            "a plan names a group twice, or 0");
+  return DealSlots(owners, std::move(shares), fixed);
+}
+
+SlotGroups DealSlots(SlotGroups owners, std::map<uint64_t, size_t> shares, const SlotMask& fixed) {
+  for (Slot slot = 0; slot < kSlots; ++slot) {
+    if (fixed[slot]) --shares.at(owners[slot]);
+  }
   std::vector<Slot> surplus;
   for (Slot slot = 0; slot < kSlots; ++slot) {
-    const auto owner = room.find(owners[slot]);
-    if (owner != room.end() && owner->second > 0) {
+    if (fixed[slot]) continue;
+    const auto owner = shares.find(owners[slot]);
+    if (owner != shares.end() && owner->second > 0) {
       --owner->second;
     } else {
       surplus.push_back(slot);
     }
   }
-  std::map<std::pair<uint64_t, uint64_t>, std::vector<Slot>> by_groups;
-  auto target = room.begin();
+  auto target = shares.begin();
   for (Slot slot : surplus) {
     while (target->second == 0) ++target;
     --target->second;
-    by_groups[{owners[slot], target->first}].push_back(slot);
+    owners[slot] = target->first;
+  }
+  return owners;
+}
+
+std::vector<PlannedMove> MovesBetween(const SlotGroups& before, const SlotGroups& after) {
+  std::map<std::pair<uint64_t, uint64_t>, std::vector<Slot>> by_groups;
+  for (Slot slot = 0; slot < kSlots; ++slot) {
+    if (before[slot] != after[slot]) by_groups[{before[slot], after[slot]}].push_back(slot);
   }
   std::vector<PlannedMove> moves;
   moves.reserve(by_groups.size());

@@ -6,7 +6,7 @@
 
 #include "pkg/meta/moves/move_rules.h"
 #include "pkg/meta/slot_owners.h"
-#include "pkg/shard/rebalance.h"
+#include "pkg/shard/goal.h"
 
 namespace kdb::meta {
 namespace {
@@ -30,9 +30,11 @@ metalog::PlanMoves PlanOf(const metalog::State& state, const metapb::MoveRequest
   return plan;
 }
 
-metalog::PlanMoves EvenPlan(const metalog::State& state, std::span<const uint64_t> gids) {
+metalog::PlanMoves SpreadPlan(const metalog::State& state, std::span<const uint64_t> gids) {
   metalog::PlanMoves plan;
-  for (const shard::PlannedMove& move : shard::PlanRebalance(AssignedGroups(state), gids)) {
+  const shard::SlotGroups owners = AssignedGroups(state);
+  const shard::SlotGroups goal = shard::GoalOf(state.catalog(), owners, gids);
+  for (const shard::PlannedMove& move : shard::MovesBetween(owners, goal)) {
     AddStep(move.from, move.to, move.slots, &plan);
   }
   return plan;

@@ -13,6 +13,7 @@
 #include "pkg/meta/catalog_checks.h"
 #include "pkg/meta/catalog_rules.h"
 #include "pkg/meta/slot_owners.h"
+#include "pkg/shard/goal.h"
 #include "pkg/shard/group_state.h"
 
 namespace kdb::meta {
@@ -211,15 +212,24 @@ absl::StatusOr<bool> ApplySetGroups(const metalog::SetGroups& command, metalog::
   catalog::Catalog* catalog = state->mutable_catalog();
   KDB_RETURN_IF_ERROR(CheckNoRescue(*catalog));
   KDB_ASSIGN_OR_RETURN(const std::set<uint64_t> listed, ListedGroups(command, *catalog));
+  const bool by_weight = !command.goal().empty();
+  const shard::SlotGroups goal = shard::LayoutOf(command.goal());
+  if (by_weight && std::set<uint64_t>(goal.begin(), goal.end()) != listed) {
+    return absl::InvalidArgumentError("the plan does not spread all slots over the listed groups");
+  }
   const bool same =
       std::equal(listed.begin(), listed.end(), catalog->wanted().begin(), catalog->wanted().end());
   const bool under_way = std::any_of(catalog->moves().begin(), catalog->moves().end(),
                                      [](const catalog::Move& move) { return !move.cancelled(); });
   if (same && under_way) return false;
   // A cancelled move may still hand slots over, so only its end shows whether the spread is even.
-  const bool due = !catalog->moves().empty() || !IsEven(AssignedGroups(*state), listed);
+  const shard::SlotGroups owners = AssignedGroups(*state);
+  const bool due =
+      !catalog->moves().empty() || (by_weight ? owners != goal : !IsEven(owners, listed));
+  const bool new_goal = goal != shard::LayoutOf(catalog->balance().goal());
   const bool marked = MarkLeaving(listed, catalog);
-  if (same && !marked && due == catalog->plan_due()) return false;
+  if (same && !marked && !new_goal && due == catalog->plan_due()) return false;
+  if (new_goal) *catalog->mutable_balance()->mutable_goal() = command.goal();
   for (catalog::Move& move : *catalog->mutable_moves()) move.set_cancelled(true);
   catalog->mutable_wanted()->Assign(listed.begin(), listed.end());
   catalog->set_plan_due(due);

@@ -97,7 +97,7 @@ absl::Status Operations::SetGroups(const metapb::SetGroupsRequest& request, Stea
   KDB_RETURN_IF_ERROR(CheckMovesLevel(*state));
   if (!changes) return absl::OkStatus();
   const metalog::PlanMoves plan =
-      EvenPlan(*state, {request.gids().data(), static_cast<size_t>(request.gids_size())});
+      SpreadPlan(*state, {request.gids().data(), static_cast<size_t>(request.gids_size())});
   KDB_RETURN_IF_ERROR(AwaitReports(deadline, [&] { return reports_.groups.CheckPlan(plan); }));
   KDB_RETURN_IF_ERROR(log_.Propose(command, deadline).status());
   reconciler_.Kick();

@@ -166,7 +166,7 @@ bool Scaler::IsSpreadOver(const std::vector<uint64_t>& gids) const {
   if (!NoMoveIsLeft() || Groups() != gids) return false;
   metalog::State state;
   *state.mutable_catalog() = world_.catalog;
-  return meta::EvenPlan(state, gids).steps().empty();
+  return meta::SpreadPlan(state, gids).steps().empty();
 }
 
 bool Scaler::Spread(std::vector<uint64_t> gids, testing::SimLoop::Duration limit) {
