@@ -41,7 +41,7 @@ ALLOWED = {
     "pkg/net": ["pkg/base", "pkg/tls"],
     "pkg/pubsub": ["pkg/base", "pkg/net", "pkg/obs", "pkg/redis", "pkg/shard", "proto"],
     "pkg/http2": ["pkg/base", "pkg/net"],
-    "pkg/rpc": ["pkg/base", "pkg/net", "pkg/obs", "pkg/tls", "proto"],
+    "pkg/rpc": ["pkg/base", "pkg/net", "pkg/obs", "pkg/shard", "pkg/tls", "proto"],
     "pkg/member": ["pkg/base", "pkg/datadir", "pkg/env", "pkg/hashcheck", "pkg/net", "pkg/obs", "pkg/raft",
                    "pkg/raftnode", "pkg/rpc", "pkg/shard", "pkg/snapshot", "pkg/storage", "pkg/tls", "proto"],
     "pkg/meta": ["pkg/acl", "pkg/base", "pkg/datadir", "pkg/env", "pkg/hashcheck", "pkg/member", "pkg/net", "pkg/obs",

@@ -34,6 +34,9 @@ constexpr Rule kMethods[] = {
     {"/kdb.shardpb.Admin/StartHashReport", kAdmins, kAudited},
     {"/kdb.shardpb.Admin/GetHashReport", kAdmins},
 
+    {"/kdb.limitspb.Limits/Get", kAdmins},
+    {"/kdb.limitspb.Limits/Set", kAdmins, kAudited},
+
     // kdbctl recover reads the slots from a mark.
     {"/kdb.backuppb.Source/Mark", kBackups | kAdmins},
     {"/kdb.backuppb.Source/Release", kBackups},

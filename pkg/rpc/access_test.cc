@@ -16,6 +16,7 @@
 #include "pkg/testing/tls/test_chain.h"
 #include "proto/backup.grpc.pb.h"
 #include "proto/gossip.grpc.pb.h"
+#include "proto/limits.grpc.pb.h"
 #include "proto/meta.grpc.pb.h"
 #include "proto/recovery.grpc.pb.h"
 #include "proto/rescue.grpc.pb.h"
@@ -34,7 +35,7 @@ std::vector<std::string> AllMethods() {
   for (const auto* file :
        {metapb::QueryRequest::descriptor()->file(), shardpb::QueryRequest::descriptor()->file(),
         backuppb::MarkRequest::descriptor()->file(), gossippb::View::descriptor()->file(),
-        recoverypb::RecoverRequest::descriptor()->file(),
+        recoverypb::RecoverRequest::descriptor()->file(), limitspb::Change::descriptor()->file(),
         rescuepb::StepRequest::descriptor()->file()}) {
     for (int s = 0; s < file->service_count(); ++s) {
       const auto& service = *file->service(s);
@@ -60,10 +61,11 @@ class AccessTest : public ::testing::Test {
     for (const net::Service service : kAllStreams) {
       streams[service] = [](const auto&) { return std::make_unique<Admitted>(); };
     }
-    server_ = Server::Start({.address = "127.0.0.1:0", .tls = tls},
-                            {loop_, clock_, metrics_, obs::StreamLogger(log_)},
-                            {&admin_, &meta_, &source_, &recovery_, &copies_, &rescue_, &gossip_},
-                            std::move(streams))
+    server_ = Server::Start(
+                  {.address = "127.0.0.1:0", .tls = tls},
+                  {loop_, clock_, metrics_, obs::StreamLogger(log_)},
+                  {&admin_, &meta_, &source_, &recovery_, &copies_, &rescue_, &gossip_, &limits_},
+                  std::move(streams))
                   .value();
   }
   std::shared_ptr<grpc::Channel> Channel(const tls::Policy& tls) {
@@ -136,6 +138,7 @@ class AccessTest : public ::testing::Test {
   rescuepb::Copies::Service copies_;
   rescuepb::Rescue::Service rescue_;
   gossippb::Gossip::Service gossip_;
+  limitspb::Limits::Service limits_;
   std::unique_ptr<Server> server_;
 };
 
