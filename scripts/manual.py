@@ -158,7 +158,7 @@ def main() -> int:
         commands.write_text(with_command_table(commands.read_text(), rows))
         return 0
     errors = check_commands(commands.read_text(), rows)
-    sources = "".join(path.read_text() for path in sorted(root.glob("operator/*/*.[ch]*"))
+    sources = "".join(path.read_text() for path in sorted(root.glob("operator/*/**/*.[ch]*"))
                       if "_test." not in path.name and path.parent.name != "simulation")
     errors += check_reasons((root / "docs/kubernetes-reference.md").read_text(), sources)
     listing = (root / "pkg/obs/metrics.txt").read_text()

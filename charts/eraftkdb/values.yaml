@@ -25,6 +25,8 @@ shards:
   count: 1
   # true: scale out from one group even if clients use commands that fail on several groups, such as FLUSHDB in a script.
   allowCrossGroup: false
+  # Auto: slots move when a group stays above the mean in size or load. Manual: they do not. Unset: `kdbctl balance` decides.
+  # balance: Auto
   # Spread the groups' leaders over the nodes.
   balanceLeaders: true
   replicas: 3
@@ -33,6 +35,11 @@ shards:
     className: ""
   resources: {}
   podTemplate: {labels: {}, annotations: {}, spec: {}}
+
+# Limits for the databases 1 to 15. A full one refuses writes, unless it is declared a cache.
+databases: []
+#   - {number: 1, maxSize: 2Gi}
+#   - {number: 2, maxSize: 5Gi, whenFull: Evict}
 
 # Redis clients connect to these.
 proxy:

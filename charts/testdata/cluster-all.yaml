@@ -9,10 +9,14 @@ meta:
 shards:
   count: 2
   allowCrossGroup: true
+  balance: Auto
   balanceLeaders: false
   replicas: 5
   storage: {size: 1Ti, className: fast}
   resources: {requests: {cpu: 2, memory: 4Gi}, limits: {memory: 4294967296}}
+databases:
+  - {number: 1, maxSize: 4294967296}
+  - {number: 2, maxSize: 500mb, whenFull: Evict, confirm: Evict-500mb}
 proxy:
   replicas: 5
   resources: {limits: {cpu: 1.5}}

@@ -118,6 +118,7 @@ absl::StatusOr<Cluster> ParseCluster(const Json& object) {
   }
   cluster.allow_cross_group = At<bool>(spec, "/shards/allowCrossGroup", false);
   cluster.balance_leaders = At<bool>(spec, "/shards/balanceLeaders", true);
+  cluster.sharing = ParseSharing(object);
   cluster.shard = ParseServers(PartAt(spec, "/shards"), "10Gi");
   cluster.proxy = ParseProxies(PartAt(spec, "/proxy"));
   cluster.auth = !At<bool>(spec, "/auth/disabled", false);

@@ -10,6 +10,7 @@
 #include "absl/status/statusor.h"
 #include "operator/api/backup.h"
 #include "operator/api/rescue.h"
+#include "operator/api/sharing.h"
 #include "operator/api/tls.h"
 #include "operator/kube/api.h"
 
@@ -76,6 +77,7 @@ struct Cluster {
   int shard_groups = 1;
   bool allow_cross_group = false;
   bool balance_leaders = true;
+  Sharing sharing;
   Servers shard;  // each of them
   Proxies proxy;
   bool auth = true;

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <optional>
 
 #include "operator/controller/conditions.h"
@@ -76,6 +77,24 @@ std::optional<Event> RescueEvent(const api::Cluster& cluster, const kube::Json& 
   return Event{true, "RescueIgnored", TextAt(status, "/rescue/ignored")};
 }
 
+void AddSharingEvents(const api::Cluster& cluster, const kube::Json& status,
+                      std::vector<Event>* events) {
+  for (const char* type : {"DatabasesLimited", "Balanced"}) {
+    const kube::Json& condition = ConditionIn(status, type);
+    const std::string reason = TextAt(condition, "/reason");
+    const bool passing = reason == "AboveMean" || reason == tasks::kMovingSlots;
+    if (TextAt(condition, "/status") == "False" && !passing &&
+        reason != TextAt(ConditionIn(cluster.status, type), "/reason")) {
+      events->push_back({true, reason, TextAt(condition, "/message")});
+    }
+  }
+  const kube::Json& announced = kube::PartAt(cluster.status, "/balance/moves");
+  for (const kube::Json& move : kube::PartAt(status, "/balance/moves")) {
+    if (std::find(announced.begin(), announced.end(), move) != announced.end()) continue;
+    events->push_back({false, "BalancingSlots", TextAt(move, "/message")});
+  }
+}
+
 }  // namespace
 
 std::vector<Event> EventsOf(const api::Cluster& cluster, const tasks::Pass& pass,
@@ -87,6 +106,7 @@ std::vector<Event> EventsOf(const api::Cluster& cluster, const tasks::Pass& pass
                             RestoreEvent(cluster, status), RescueEvent(cluster, status)}) {
     if (event) events.push_back(*event);
   }
+  AddSharingEvents(cluster, status, &events);
   return events;
 }
 

@@ -15,7 +15,7 @@ struct Event {
   std::string message;
 };
 
-// One if the reason of Ready changes, and one if scaling starts, changes its reason or ends.
+// Returns one for each transition, such as a new reason of Ready or a move of the balancer.
 // `status` replaces the status of `cluster`.
 std::vector<Event> EventsOf(const api::Cluster& cluster, const tasks::Pass& pass,
                             const kube::Json& status);

@@ -9,6 +9,7 @@
 #include "operator/controller/backup_health.h"
 #include "operator/controller/rescue_status.h"
 #include "operator/controller/security.h"
+#include "operator/controller/sharing_status.h"
 #include "operator/resources/names.h"
 #include "operator/tasks/volumes.h"
 #include "pkg/shard/group_state.h"
@@ -166,6 +167,19 @@ void AddBackups(const Scope& scope, const tasks::Pass& pass, const std::string& 
   if (!backup.is_null()) (*status)["backup"] = std::move(backup);
 }
 
+void AddSharing(const Scope& scope, const tasks::Pass& pass, const std::string& now, Json* status) {
+  if (const auto limited = DatabasesLimited(scope, pass)) {
+    (*status)["conditions"].push_back(ConditionJson(scope, "DatabasesLimited", *limited, now));
+    (*status)["declaredDatabases"] = DeclaredDatabases(scope);
+    if (Json held = HeldLimits(scope); !held.is_null()) (*status)["heldLimits"] = std::move(held);
+  }
+  if (const auto balanced = Balanced(scope, pass)) {
+    (*status)["conditions"].push_back(ConditionJson(scope, "Balanced", *balanced, now));
+  }
+  if (Json balance = BalanceJson(scope); !balance.is_null())
+    (*status)["balance"] = std::move(balance);
+}
+
 void AddOperators(const Scope& scope, const Json& operators, const std::string& now, Json* status) {
   (*status)["operator"] = operators;
   if (!operators.contains("rival")) return;
@@ -222,6 +236,7 @@ Json StatusOf(const Scope& scope, const tasks::Pass& pass, const std::string& no
   if (Json outage = OutageStatus(scope); !outage.is_null()) status["outage"] = std::move(outage);
   if (Json rescue = RescueStatus(scope); !rescue.is_null()) status["rescue"] = std::move(rescue);
   AddBackups(scope, pass, now, &status);
+  AddSharing(scope, pass, now, &status);
   AddOperators(scope, operators, now, &status);
   return status;
 }

@@ -8,6 +8,7 @@
 #include "operator/resources/quantity.h"
 #include "operator/simulation/controllers.h"
 #include "operator/simulation/kubelets.h"
+#include "operator/simulation/sharing.h"
 #include "operator/tasks/jobs.h"
 #include "operator/tasks/pods.h"
 
@@ -174,6 +175,7 @@ void CheckBackupHealthy(World& world) {
 }
 
 void CheckSpecIsReached(World& world) {
+  CheckSharingIsReached(world);
   const Json& spec = world.Cluster()["spec"];
   if (kube::At<bool>(spec, "/hibernate", false)) return;
   if (std::ssize(tasks::SlotOwners(world.servers.catalog)) !=

@@ -118,6 +118,28 @@ class SimulatedDatabase final : public tasks::Database {
     *reply.mutable_catalog() = servers_.catalog;
     return reply;
   }
+  absl::StatusOr<metapb::Plan> PlanGroups(const std::vector<uint64_t>&) override {
+    KDB_RETURN_IF_ERROR(AskLeader());
+    return metapb::Plan();  // the model has no weights
+  }
+  absl::Status SetBalance(const metapb::SetBalanceRequest& request) override {
+    // A renewed pause changes nothing, so it must not look like progress.
+    KDB_RETURN_IF_ERROR(request.has_on() ? BeginChange() : AskLeader());
+    servers_.sharing.SetBalance(request, &servers_.catalog);
+    return absl::OkStatus();
+  }
+  absl::StatusOr<limitspb::Database> GetLimit(const catalog::Catalog&, uint32_t database) override {
+    return servers_.sharing.Get(database);
+  }
+  absl::StatusOr<limitspb::SetReply> SetLimit(const catalog::Catalog&,
+                                              const limitspb::Change& change) override {
+    tasks::FakeSharing changed = servers_.sharing;
+    KDB_ASSIGN_OR_RETURN(limitspb::SetReply reply, changed.Set(change));
+    if (reply.outcome() != limitspb::SetReply::DONE) return reply;
+    if (!may_write_()) return absl::UnavailableError("no answer");
+    servers_.sharing = std::move(changed);
+    return reply;
+  }
 
  private:
   absl::Status AskLeader() const {

@@ -9,6 +9,7 @@
 #include "operator/simulation/admission.h"
 #include "operator/simulation/checks.h"
 #include "operator/simulation/database.h"
+#include "operator/simulation/sharing.h"
 #include "operator/tasks/pods.h"
 
 namespace kdb::simulation {
@@ -139,6 +140,7 @@ bool Rig::RunOperator() {
   NoteStatus();
   CheckReady(world_);
   CheckBackupHealthy(world_);
+  CheckSharing(world_);
   return changes > 0;
 }
 

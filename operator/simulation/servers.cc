@@ -139,7 +139,7 @@ absl::Status Servers::Found(uint64_t gid, const std::vector<std::string>& addres
   if (moves.IsRetired(gid)) return absl::FailedPreconditionError("ids are never reused");
   for (const std::string& address : addresses) KDB_RETURN_IF_ERROR(CheckEmpty(address));
   catalog.set_cluster_id(kClusterId);
-  catalog.set_apply_level(4);
+  catalog.set_apply_level(6);
   catalog::Group& group = gid == 0 ? *catalog.mutable_meta() : *catalog.add_groups();
   group.Clear();
   group.set_gid(gid);

@@ -10,6 +10,7 @@
 
 #include "absl/status/statusor.h"
 #include "operator/tasks/fake_moves_test.h"
+#include "operator/tasks/sharing/fake_sharing_test.h"
 #include "proto/rescue.pb.h"
 #include "proto/shard.pb.h"
 
@@ -65,6 +66,7 @@ class Servers {
   std::map<std::string, std::string> running;  // the volume of the server at each address
   catalog::Catalog catalog;
   tasks::FakeMoves moves{catalog};
+  tasks::FakeSharing sharing;
   std::map<uint64_t, Leadership> groups;
   std::map<uint64_t, Volume> stored;          // the newest backup of each group
   std::set<std::string> remembered_commands;  // in meta's state

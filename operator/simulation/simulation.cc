@@ -10,6 +10,7 @@
 #include "operator/simulation/disturbances.h"
 #include "operator/simulation/person.h"
 #include "operator/simulation/rig.h"
+#include "operator/simulation/sharing.h"
 
 namespace kdb::simulation {
 namespace {
@@ -19,7 +20,7 @@ constexpr int kMostActions = 16;
 // The operator quotes why a pod has not started only when the pod is a minute old.
 constexpr int kPatience = 35;  // ticks
 
-void DisturbFor(Rig& rig, Random& random, int ticks) {
+void DisturbFor(Rig& rig, Random& random, int ticks, bool shared) {
   World& world = rig.world();
   const Stage stage{world, rig.controllers(), random,
                     [&](int writes) { rig.KillOperatorAfter(writes); }};
@@ -28,6 +29,7 @@ void DisturbFor(Rig& rig, Random& random, int ticks) {
     world.actor = Actor::kDisturbance;
     const auto [first, last] = undos.equal_range(tick);
     for (auto undo = first; undo != last; ++undo) undo->second();
+    if (shared && (tick == 0 || random.OneIn(8))) ChangeSharing(world, random);
     for (bool more = tick == 0 || random.OneIn(7); more; more = random.OneIn(3)) {
       Disturbance disturbance = Disturb(stage);
       if (!disturbance.undo || (!disturbance.must_end && random.OneIn(2))) continue;
@@ -76,17 +78,17 @@ void Recover(Rig& rig, Person& person) {
 
 }  // namespace
 
-Report Run(uint64_t seed) {
+Report Run(uint64_t seed, bool shared) {
   Random random(seed);
   Rig rig;
   const char* default_class = random.OneIn(3) ? kNetworkClass : kLocalClass;
   const uint64_t nodes = 2 + random.Uniform(4);
   if (rig.Install(nodes, default_class, DrawSpec(random)) == Rig::State::kAtRest) {
     Person person(rig.world(), rig.controllers());
-    DisturbFor(rig, random, 4 + static_cast<int>(random.Uniform(30)));
+    DisturbFor(rig, random, 4 + static_cast<int>(random.Uniform(30)), shared);
     // A second wave meets the rescues and recoveries that the person has begun.
     if (rig.Settle() == Rig::State::kStalled && random.OneIn(2) && Help(rig, person, "Stalled")) {
-      DisturbFor(rig, random, 8);
+      DisturbFor(rig, random, 8, shared);
     }
     Recover(rig, person);
   } else {

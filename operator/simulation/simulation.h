@@ -13,6 +13,7 @@ struct Report {
 };
 
 // The result depends only on the seed.
-Report Run(uint64_t seed);
+// With `shared`, limits of databases and the balancer's setting change, too.
+Report Run(uint64_t seed, bool shared = false);
 
 }  // namespace kdb::simulation

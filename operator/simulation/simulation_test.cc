@@ -19,7 +19,7 @@ uint64_t NumberIn(const char* variable, uint64_t otherwise) {
 TEST(OperatorSimulation, SeedsPass) {
   const uint64_t first = NumberIn("KDB_FIRST_SEED", 1), seeds = NumberIn("KDB_SEEDS", 50);
   for (uint64_t seed = first; seed < first + seeds; ++seed) {
-    const Report report = simulation::Run(seed);
+    const Report report = simulation::Run(seed, /*shared=*/seed % 2 == 0);
     if (seeds == 1) fmt::print("{}\n", fmt::join(report.trace, "\n"));
     EXPECT_TRUE(report.violation.empty())
         << fmt::format("KDB_FIRST_SEED={} KDB_SEEDS=1: {}", seed, report.violation);

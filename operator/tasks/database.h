@@ -12,6 +12,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "pkg/tls/context.h"
+#include "proto/limits.pb.h"
 #include "proto/meta.pb.h"
 #include "proto/rescue.pb.h"
 #include "proto/shard.pb.h"
@@ -76,6 +77,15 @@ class Database {
   virtual absl::Status ChangeUsers(const std::vector<catalog::UserChange>& changes) = 0;
   // This needs meta's apply level 4.
   virtual absl::StatusOr<rescuepb::SurveyReply> SurveyRescue() = 0;
+  // These need meta's apply level 6. PlanGroups is a dry run of SetGroups.
+  virtual absl::StatusOr<metapb::Plan> PlanGroups(const std::vector<uint64_t>& gids) = 0;
+  virtual absl::Status SetBalance(const metapb::SetBalanceRequest& request) = 0;
+
+  // These ask the group that owns the database. UNIMPLEMENTED: it runs an older release.
+  virtual absl::StatusOr<limitspb::Database> GetLimit(const catalog::Catalog& catalog,
+                                                      uint32_t database) = 0;
+  virtual absl::StatusOr<limitspb::SetReply> SetLimit(const catalog::Catalog& catalog,
+                                                      const limitspb::Change& change) = 0;
 };
 
 // Opens the database behind a meta seed. `cluster_id`: servers of another cluster refuse calls;

@@ -11,6 +11,7 @@
 
 #include "operator/tasks/database.h"
 #include "operator/tasks/fake_moves_test.h"
+#include "operator/tasks/sharing/fake_sharing_test.h"
 #include "pkg/base/status.h"
 
 namespace kdb::tasks {
@@ -27,6 +28,10 @@ struct FakeServers {
   absl::Status founding = absl::OkStatus();
   absl::Status set_groups = absl::OkStatus();
   absl::Status user_calls = absl::OkStatus();
+  absl::Status limit_calls = absl::OkStatus();
+  FakeSharing sharing;
+  metapb::Plan plan;
+  metapb::BalanceStatus balancer;
   uint32_t meta_level = 2;
   int64_t log_time_ms = 1'800'000'000'000;  // of the last entry of every member
   uint64_t last_member = 10;  // the id of the member that was added last, in any group
@@ -261,6 +266,7 @@ class FakeDatabase final : public Database {
       *view.mutable_progress() = servers_.progress;
     }
     for (const auto& [gid, usage] : servers_.usage) *reply.add_groups() = usage;
+    if (servers_.catalog.balance().on()) *reply.mutable_balance() = servers_.balancer;
     return reply;
   }
   absl::StatusOr<metapb::ListCrossSlotReply> ListCrossSlot() override {
@@ -298,6 +304,24 @@ class FakeDatabase final : public Database {
       user.set_version(change.version() + 1);
     }
     return absl::OkStatus();
+  }
+  absl::StatusOr<metapb::Plan> PlanGroups(const std::vector<uint64_t>&) override {
+    return servers_.plan;
+  }
+  absl::Status SetBalance(const metapb::SetBalanceRequest& request) override {
+    KDB_RETURN_IF_ERROR(servers_.Note("balance"));
+    servers_.sharing.SetBalance(request, &servers_.catalog);
+    return absl::OkStatus();
+  }
+  absl::StatusOr<limitspb::Database> GetLimit(const catalog::Catalog&, uint32_t database) override {
+    KDB_RETURN_IF_ERROR(servers_.limit_calls);
+    return servers_.sharing.Get(database);
+  }
+  absl::StatusOr<limitspb::SetReply> SetLimit(const catalog::Catalog&,
+                                              const limitspb::Change& change) override {
+    KDB_RETURN_IF_ERROR(servers_.limit_calls);
+    KDB_RETURN_IF_ERROR(servers_.Note(fmt::format("limit {}", change.number())));
+    return servers_.sharing.Set(change);
   }
 
  private:

@@ -34,6 +34,12 @@ Outcome Pass::Of(std::string_view task) const {
   return Done();
 }
 
+bool Pass::Ran(std::string_view task) const {
+  return std::ranges::any_of(results, [&](const TaskResult& result) {
+    return result.task->name == task && result.outcome.has_value();
+  });
+}
+
 bool Pass::SkippedAny(Concern concern) const {
   return std::any_of(results.begin(), results.end(), [&](const TaskResult& result) {
     return result.task->concern == concern && !result.outcome;

@@ -20,6 +20,7 @@ struct Pass {
   // The first failure among these tasks, else the first outcome that is not done, else Done.
   Outcome Worst(Concern concern) const;
   Outcome Of(std::string_view task) const;  // Done if it was skipped
+  bool Ran(std::string_view task) const;
   bool SkippedAny(Concern concern) const;
 };
 

@@ -54,6 +54,7 @@ RpcDatabase::RpcDatabase(const Clock& clock, std::string meta_seed, std::string 
 void RpcDatabase::Connect(const tls::Policy& policy) {
   admin_ = std::make_unique<rpc::AdminClient>(policy);
   copies_ = std::make_unique<rpc::CopiesClient>(policy);
+  limits_ = std::make_unique<rpc::LimitsClient>(policy);
   rpc::MetaClientOptions options{.seeds = {meta_seed_}, .cluster_id = cluster_id_};
   options.tls = policy;
   meta_ = std::make_unique<rpc::MetaClient>(std::move(options), Random(SystemSeed()));
@@ -181,6 +182,24 @@ absl::Status RpcDatabase::ChangeUsers(const std::vector<catalog::UserChange>& ch
 
 absl::StatusOr<rescuepb::SurveyReply> RpcDatabase::SurveyRescue() {
   return meta_->SurveyRescue(kQueryTimeout);
+}
+
+absl::StatusOr<metapb::Plan> RpcDatabase::PlanGroups(const std::vector<uint64_t>& gids) {
+  return meta_->PlanGroups(gids, kChangeTimeout);
+}
+
+absl::Status RpcDatabase::SetBalance(const metapb::SetBalanceRequest& request) {
+  return meta_->SetBalance(request, kQueryTimeout);
+}
+
+absl::StatusOr<limitspb::Database> RpcDatabase::GetLimit(const catalog::Catalog& catalog,
+                                                         uint32_t database) {
+  return limits_->Get(catalog, database, kStatusTimeout);
+}
+
+absl::StatusOr<limitspb::SetReply> RpcDatabase::SetLimit(const catalog::Catalog& catalog,
+                                                         const limitspb::Change& change) {
+  return limits_->Set(catalog, change, kChangeTimeout);
 }
 
 }  // namespace kdb::tasks

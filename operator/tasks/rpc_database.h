@@ -10,6 +10,7 @@
 #include "pkg/base/clock.h"
 #include "pkg/rpc/admin_client.h"
 #include "pkg/rpc/copies_client.h"
+#include "pkg/rpc/limits_client.h"
 #include "pkg/rpc/meta_client.h"
 
 namespace kdb::tasks {
@@ -47,6 +48,12 @@ class RpcDatabase final : public Database {
   absl::StatusOr<metapb::UsersReply> ListUsers() override;
   absl::Status ChangeUsers(const std::vector<catalog::UserChange>& changes) override;
   absl::StatusOr<rescuepb::SurveyReply> SurveyRescue() override;
+  absl::StatusOr<metapb::Plan> PlanGroups(const std::vector<uint64_t>& gids) override;
+  absl::Status SetBalance(const metapb::SetBalanceRequest& request) override;
+  absl::StatusOr<limitspb::Database> GetLimit(const catalog::Catalog& catalog,
+                                              uint32_t database) override;
+  absl::StatusOr<limitspb::SetReply> SetLimit(const catalog::Catalog& catalog,
+                                              const limitspb::Change& change) override;
 
  private:
   void Connect(const tls::Policy& policy);
@@ -57,6 +64,7 @@ class RpcDatabase final : public Database {
   tls::Pem credentials_;
   std::unique_ptr<rpc::AdminClient> admin_;
   std::unique_ptr<rpc::CopiesClient> copies_;
+  std::unique_ptr<rpc::LimitsClient> limits_;
   std::unique_ptr<rpc::MetaClient> meta_;
 };
 

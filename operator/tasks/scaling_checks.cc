@@ -39,6 +39,38 @@ Outcome CheckDisk(const metapb::GroupUsage& usage, uint64_t incoming) {
                           usage.gid(), percent, usage.disk_warn_percent()));
 }
 
+using BytesByGroup = std::map<uint64_t, uint64_t>;
+
+// Older servers report only the size of a group, so its slots count as equally large.
+Outcome EstimateByCounts(const Scope& scope, const std::vector<uint64_t>& gids,
+                         BytesByGroup* incoming) {
+  shard::SlotGroups slots{};
+  for (const catalog::SlotRange& range : scope.catalog->slots()) {
+    for (uint32_t slot = range.first(); slot <= range.last(); ++slot) slots[slot] = range.gid();
+  }
+  for (const shard::PlannedMove& move : shard::PlanRebalance(slots, gids)) {
+    const metapb::GroupUsage* source = UsageOf(scope, move.from);
+    if (source == nullptr) return AwaitReport(scope, move.from);
+    const auto owned = static_cast<uint64_t>(std::count(slots.begin(), slots.end(), move.from));
+    (*incoming)[move.to] += source->bytes() * move.slots.size() / owned;
+  }
+  return Done();
+}
+
+Outcome EstimateGrowth(const Scope& scope, const std::vector<uint64_t>& gids,
+                       BytesByGroup* incoming) {
+  if (scope.catalog->apply_level() < kMetaLevelOfWeights)
+    return EstimateByCounts(scope, gids, incoming);
+  const absl::StatusOr<metapb::Plan> plan = scope.database.PlanGroups(gids);
+  if (!plan.ok()) return Retry(ScalingReason(scope), plan.status());
+  if (!plan->measured()) return EstimateByCounts(scope, gids, incoming);
+  for (const auto& group : plan->groups()) {
+    const uint64_t before = group.before().bytes(), after = group.after().bytes();
+    if (after > before) (*incoming)[group.gid()] = after - before;
+  }
+  return Done();
+}
+
 }  // namespace
 
 std::string ScalingReason(const Scope& scope) {
@@ -80,22 +112,12 @@ Outcome CheckScaling(Scope& scope) {
   return CheckCountedCommands(scope);
 }
 
-// Meta knows the size of a group, not of a slot: a group's slots count as equally large.
 Outcome CheckRoom(const Scope& scope, const Gids& gids) {
   const Gids owners = SlotOwners(*scope.catalog);
   if (std::includes(gids.begin(), gids.end(), owners.begin(), owners.end())) return Done();
-  shard::SlotGroups slots{};
-  for (const catalog::SlotRange& range : scope.catalog->slots()) {
-    for (uint32_t slot = range.first(); slot <= range.last(); ++slot) slots[slot] = range.gid();
-  }
-  std::map<uint64_t, uint64_t> incoming;
-  const std::vector<uint64_t> list(gids.begin(), gids.end());
-  for (const shard::PlannedMove& move : shard::PlanRebalance(slots, list)) {
-    const metapb::GroupUsage* source = UsageOf(scope, move.from);
-    if (source == nullptr) return AwaitReport(scope, move.from);
-    const auto owned = static_cast<uint64_t>(std::count(slots.begin(), slots.end(), move.from));
-    incoming[move.to] += source->bytes() * move.slots.size() / owned;
-  }
+  BytesByGroup incoming;
+  Outcome estimate = EstimateGrowth(scope, {gids.begin(), gids.end()}, &incoming);
+  if (!estimate.done()) return estimate;
   for (const auto& [gid, bytes] : incoming) {
     const metapb::GroupUsage* target = UsageOf(scope, gid);
     if (target == nullptr) return AwaitReport(scope, gid);

@@ -10,6 +10,7 @@ namespace kdb::tasks {
 
 // Meta has moves from this apply level on.
 inline constexpr uint32_t kMetaLevelOfMoves = 2;
+inline constexpr uint32_t kMetaLevelOfWeights = 6;
 
 // ScalingIn while a group that is not chosen is left, else ScalingOut.
 std::string ScalingReason(const Scope& scope);

@@ -107,6 +107,11 @@ struct Scope {
   // RecordCrossGroup sets it: the first scale-out is asked for, and will slow down many commands.
   bool many_cross_group = false;
 
+  // KeepLimits sets it: these databases have left the spec, and have no limit any more.
+  std::set<uint32_t> released_databases = {};
+  // It sets this, too: why the servers want a confirmation for the limits of these databases.
+  std::map<uint32_t, std::string> held_limits = {};
+
   // RestoreData sets these.
   bool awaits_restore = false;  // no client may be served yet
   kube::Json restored = {};     // for status.restored; null: no restore has ended

@@ -57,6 +57,10 @@ Outcome RestartOldProxies(Scope& scope);
 Outcome RemoveRescuedGroups(Scope& scope);
 // Joins the first groups of a new cluster, and gives them even shares of the slots.
 Outcome AssignSlots(Scope& scope);
+// Switches meta's balancer on or off, and pauses it while the cluster changes.
+Outcome KeepBalance(Scope& scope);
+// Sets the limits of spec.databases, and removes those that have left it.
+Outcome KeepLimits(Scope& scope);
 // Makes a member of a server that lost its volume or was added, and removes surplus members.
 Outcome KeepMembers(Scope& scope);
 // Deletes the claim and pod of a member that is quarantined or whose node is lost.
@@ -98,7 +102,7 @@ enum class Concern {
   kHealth,   // in the conditions Ready and Progressing
   kScaling,  // in Progressing only: the cluster serves as before
   kBackups,  // in BackupHealthy only
-  kTuning,   // in the log only
+  kTuning,   // in the log, and in the task's own part of the status if it has one
 };
 
 struct Task {
@@ -136,6 +140,8 @@ inline constexpr Task kTasks[] = {
     {"stale", RestartOldProxies, {"catalog"}},
     {"rescued", RemoveRescuedGroups, {"catalog"}},
     {"slots", AssignSlots, {"catalog"}},
+    {"balance", KeepBalance, {"catalog"}, Concern::kTuning},
+    {"limits", KeepLimits, {"slots"}, Concern::kTuning},
     {"members", KeepMembers, {"catalog", "outage"}},
     {"repair", RepairMembers, {"catalog", "outage", "claims"}},
     {"surplus", DeleteSurplusClaims, {"objects", "catalog"}},

@@ -237,6 +237,12 @@ spec:
                         and flushes and the like inside transactions and scripts.
                       type: boolean
                       default: false
+                    balance:
+                      description: >-
+                        Auto moves slots when a group stays above the mean in size or load. Manual turns that off, and so does
+                        removing Auto. While it is not set, `kdbctl balance` decides.
+                      type: string
+                      enum: [Auto, Manual]
                     balanceLeaders:
                       description: Spread the leaders of the shard groups evenly over the nodes, with at most one transfer in 30 seconds.
                       type: boolean
@@ -265,6 +271,43 @@ spec:
                       type: object
                       default: {}
                       properties: *podTemplate
+                databases:
+                  description: >-
+                    Limits for the databases 1 to 15. Removing an entry removes its limit. The condition DatabasesLimited says
+                    whether they are in force.
+                  type: array
+                  maxItems: 15
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys: [number]
+                  items:
+                    type: object
+                    required: [number, maxSize]
+                    properties:
+                      number:
+                        description: The number that clients give to SELECT, from 1 to 15.
+                        type: integer
+                        format: int32
+                        x-kubernetes-validations:
+                          - rule: self >= 1 && self <= 15
+                            message: "only the databases 1 to 15 can have a limit: database 0 is spread over all groups, and never evicts"
+                      maxSize:
+                        description: Live bytes before compression, such as 5Gi, 5G or 500mb. At least 1Mi.
+                        x-kubernetes-int-or-string: true
+                        maxLength: 32
+                        x-kubernetes-validations:
+                          - rule: "type(self) == int ? self >= 1048576 : self.matches('^(?i)[0-9]+([.][0-9]+)? *([kmgt]i?)?b?$')"
+                            message: "not a size of at least 1Mi: write it like 5Gi, 5G or 500mb"
+                      whenFull:
+                        description: Refuse answers -OOM to commands that grow the database. Evict makes it a cache, which may lose any key.
+                        type: string
+                        enum: [Refuse, Evict]
+                        default: Refuse
+                      confirm:
+                        description: >-
+                          Accepts that a database with keys becomes a cache, or gets a limit below its size. It repeats whenFull and
+                          maxSize, such as Evict-5Gi, so it does not cover a later change.
+                        type: string
+                        maxLength: 40
                 proxy:
                   description: The proxies. They hold no data, so their number can change at any time.
                   type: object
@@ -387,11 +430,11 @@ spec:
                       additionalProperties: *setting
                       x-kubernetes-validations:
                         - rule: >-
-                            self.all(name, name in ['fsync-stall', 'hash-check', 'log-format', 'log-level', 'max-connections',
-                            'preface-timeout', 'segment-size', 'tick'])
+                            self.all(name, name in ['balance-after', 'balance-rest', 'fsync-stall', 'hash-check', 'log-format', 'log-level',
+                            'max-connections', 'preface-timeout', 'segment-size', 'tick'])
                           message: >-
-                            only these settings of kdb-meta can be set: fsync-stall, hash-check, log-format, log-level, max-connections,
-                            preface-timeout, segment-size, tick
+                            only these settings of kdb-meta can be set: balance-after, balance-rest, fsync-stall, hash-check, log-format,
+                            log-level, max-connections, preface-timeout, segment-size, tick
                     proxy:
                       description: Settings of kdb-proxy.
                       type: object
@@ -1010,6 +1053,48 @@ spec:
                     ignored:
                       description: Why spec.rescue has no effect.
                       type: string
+                declaredDatabases:
+                  description: The databases of spec.databases, and those that have left it but may still have their limit.
+                  type: array
+                  items:
+                    type: integer
+                    format: int32
+                heldLimits:
+                  description: The entries of spec.databases that wait for a confirmation.
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      number:
+                        description: Number of the database.
+                        type: integer
+                        format: int32
+                      confirm:
+                        description: The value that the entry needs.
+                        type: string
+                      message:
+                        description: What the change would endanger.
+                        type: string
+                balance:
+                  description: Present once the cluster balances itself.
+                  type: object
+                  properties:
+                    declared:
+                      description: True if spec.shards.balance has turned balancing on.
+                      type: boolean
+                    moves:
+                      description: The balancer's newest moves, the oldest first.
+                      type: array
+                      items:
+                        type: object
+                        properties:
+                          index:
+                            description: The move's place in meta's log.
+                            type: integer
+                            format: int64
+                          message:
+                            description: What moved, and why.
+                            type: string
                 proxyReplicas:
                   description: Number of proxy pods.
                   type: integer
@@ -1089,6 +1174,8 @@ spec:
                     FaultTolerant is True when clients are served without any one node or zone.
                     Secure is True when servers and clients must use TLS and prove who they are.
                     BackupHealthy is True when backups are recent and the last ones did not fail; only with spec.backup.
+                    DatabasesLimited is True when the limits of spec.databases are in force.
+                    Balanced is True when the balancer has nothing to move; only while it is on.
                     Stalled is True when somebody has to act.
                     SoleOperator is False while two operators watch the cluster, and absent otherwise.
                     Unknown means that the operator could not find out.

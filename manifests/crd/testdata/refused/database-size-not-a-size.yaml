@@ -1,0 +1,7 @@
+# write it like 5Gi, 5G or 500mb
+apiVersion: kdb.eraft.io/v1alpha1
+kind: KDBCluster
+metadata: {name: refused}
+spec:
+  image: eraftkdb/eraftkdb:0.8.0
+  databases: [{number: 2, maxSize: 50%}]

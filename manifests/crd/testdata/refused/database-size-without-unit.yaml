@@ -1,0 +1,7 @@
+# not a size of at least 1Mi
+apiVersion: kdb.eraft.io/v1alpha1
+kind: KDBCluster
+metadata: {name: refused}
+spec:
+  image: eraftkdb/eraftkdb:0.8.0
+  databases: [{number: 2, maxSize: 5}]

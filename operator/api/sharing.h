@@ -1,0 +1,38 @@
+// spec.databases and spec.shards.balance of a KDBCluster.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+
+#include "operator/kube/api.h"
+
+namespace kdb::api {
+
+struct DatabaseLimit {
+  std::string max_size;  // as typed
+  bool evicts = false;
+  std::string confirm;
+  std::string held_back = {};  // from the status: why this very limit waits for a confirmation
+
+  // `confirm` must have this value. It repeats the limit, so a later change does not inherit it.
+  std::string Confirmation() const { return (evicts ? "Evict-" : "Refuse-") + max_size; }
+};
+
+enum class Balance { kUnset, kManual, kAuto };
+
+struct Sharing {
+  std::map<uint32_t, DatabaseLimit> databases;  // by number
+  Balance balance = Balance::kUnset;
+
+  // The status records what the spec asks for, before the operator acts on it. So the operator can
+  // undo what leaves the spec, and leave alone what kdbctl has set.
+  std::set<uint32_t> recorded_databases;
+  bool recorded_auto = false;
+};
+
+// Takes the whole KDBCluster.
+Sharing ParseSharing(const kube::Json& object);
+
+}  // namespace kdb::api

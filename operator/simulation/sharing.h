@@ -1,0 +1,14 @@
+// Changes spec.databases and spec.shards.balance, and checks what the servers get.
+#pragma once
+
+#include "operator/simulation/world.h"
+#include "pkg/base/random.h"
+
+namespace kdb::simulation {
+
+void ChangeSharing(World& world, Random& random);
+// Call it after each pass. Stored keys have not become a cache, and a roll has paused the balancer.
+void CheckSharing(World& world);
+void CheckSharingIsReached(World& world);
+
+}  // namespace kdb::simulation
