@@ -57,6 +57,10 @@ def dashboard_faults(dashboard: dict[str, Any], known: set[str]) -> Iterator[str
     if len({panel["id"] for panel in panels}) < len(panels):
         yield "two panels have the same id"
     for panel in panels:
+        if panel["type"] == "row":
+            if "repeat" in panel and panel["repeat"] not in variables:
+                yield f"{panel['title']}: no such variable: {panel['repeat']}"
+            continue
         if '"unit"' not in json.dumps(panel["fieldConfig"]) and panel["type"] != "state-timeline":
             yield f"{panel['title']}: no unit"
         if panel["type"] == "stat":

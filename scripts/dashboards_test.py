@@ -29,6 +29,11 @@ class DashboardsTest(unittest.TestCase):
         self.assertEqual(list(dashboards.dashboard_faults(board, KNOWN)),
                          ["two panels have the same id", "B: no unit", "B: no such variable: host", "B: no such metric: kdb_x"])
 
+    def test_a_row_repeats_by_a_variable_that_exists(self) -> None:
+        rows = [{"id": 1, "title": "A", "type": "row", "repeat": "pod"}, {"id": 2, "title": "B", "type": "row", "repeat": "host"}]
+        board = {"templating": {"list": [{"name": "pod"}]}, "panels": rows}
+        self.assertEqual(list(dashboards.dashboard_faults(board, KNOWN)), ["B: no such variable: host"])
+
     def test_refuses_a_stat_that_looks_healthy_without_data(self) -> None:
         panel = {"fieldConfig": {"defaults": {"thresholds": {"steps": [{"color": "text"}, {"color": "green", "value": 0}]}}},
                  "targets": [{"expr": "sum(kdb_a)", "instant": True}]}

@@ -611,3 +611,30 @@ tests:
         exp_samples:
           - {value: 1, labels: '{alertname="KdbArchiveGap", severity="warning", namespace="a", app_kubernetes_io_instance="my"}'}
       - {eval_time: 75m, expr: *firing}
+
+  - name: a refusing database alerts before it is full and across a fail-over, but a cache and one without a limit do not
+    interval: 1m
+    input_series:
+      - {series: 'kdb_database_used_bytes{namespace="a", app_kubernetes_io_instance="my", pod="kv-1-0", database="1"}', values: 70x4 85x4 0x15}
+      - {series: 'kdb_database_limit_bytes{namespace="a", app_kubernetes_io_instance="my", pod="kv-1-0", database="1"}', values: 100x9 0x15}
+      - {series: 'kdb_database_evicts{namespace="a", app_kubernetes_io_instance="my", pod="kv-1-0", database="1"}', values: 0x25}
+      - {series: 'kdb_database_used_bytes{namespace="a", app_kubernetes_io_instance="my", pod="kv-1-1", database="1"}', values: 0x9 85x4 101x10}
+      - {series: 'kdb_database_limit_bytes{namespace="a", app_kubernetes_io_instance="my", pod="kv-1-1", database="1"}', values: 0x9 100x9 200x5}
+      - {series: 'kdb_database_full{namespace="a", app_kubernetes_io_instance="my", pod="kv-1-1", database="1"}', values: 0x14 1x4 0x5}
+      - {series: 'kdb_database_used_bytes{namespace="a", app_kubernetes_io_instance="my", pod="kv-1-0", database="2"}', values: 105x25}
+      - {series: 'kdb_database_limit_bytes{namespace="a", app_kubernetes_io_instance="my", pod="kv-1-0", database="2"}', values: 100x25}
+      - {series: 'kdb_database_evicts{namespace="a", app_kubernetes_io_instance="my", pod="kv-1-0", database="2"}', values: 1x25}
+      - {series: 'kdb_database_used_bytes{namespace="a", app_kubernetes_io_instance="my", pod="kv-1-0", database="3"}', values: 50x25}
+      - {series: 'kdb_database_limit_bytes{namespace="a", app_kubernetes_io_instance="my", pod="kv-1-0", database="3"}', values: 0x25}
+    promql_expr_test:
+      - {eval_time: 4m, expr: *firing}
+      - eval_time: 10m
+        expr: *firing
+        exp_samples:
+          - {value: 1, labels: '{alertname="KdbDatabaseNearlyFull", severity="warning", namespace="a", app_kubernetes_io_instance="my", database="1"}'}
+      - eval_time: 17m
+        expr: *firing
+        exp_samples:
+          - {value: 1, labels: '{alertname="KdbDatabaseNearlyFull", severity="warning", namespace="a", app_kubernetes_io_instance="my", database="1"}'}
+          - {value: 1, labels: '{alertname="KdbDatabaseFull", severity="critical", namespace="a", app_kubernetes_io_instance="my", database="1"}'}
+      - {eval_time: 21m, expr: *firing}

@@ -328,6 +328,28 @@ groups:
           description: Writes are refused if most members of the group have no space.
           runbook_url: docs/alerts.md#kdbdiskfull
 
+      # Only the leader of a database's group has figures. The alerts have no pod, so they go on across a fail-over or a move.
+      - alert: KdbDatabaseNearlyFull
+        expr: |
+          max by (namespace, app_kubernetes_io_instance, database) (
+            kdb_database_used_bytes / (kdb_database_limit_bytes > 0) unless kdb_database_evicts == 1
+          ) > 0.8
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Database {{ $labels.database }} is at {{ $value | humanizePercentage }} of its limit. Delete keys, or raise the limit."
+          description: At the limit, commands that grow this database are refused.
+          runbook_url: docs/alerts.md#kdbdatabasenearlyfull
+
+      - alert: KdbDatabaseFull
+        expr: max by (namespace, app_kubernetes_io_instance, database) (kdb_database_full) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Database {{ $labels.database }} is full and refuses writes. Raise its limit."
+          description: Reads, deletions and the other databases go on.
+          runbook_url: docs/alerts.md#kdbdatabasefull
+
       - alert: KdbDiskSlow
         expr: |
           increase(kdb_raft_fsync_stalls_total[10m]) > 0
