@@ -33,6 +33,7 @@ var cases = []struct {
 	{"unschedulable", repairWhileScalingWaits}, // a new group without a node
 	{"crossgroup", holdScaleOut},               // until it is allowed
 	{"queue", scaleBeneathQueue},               // 1, 3, 1, without tags
+	{"sharing", shareCluster},                  // five databases in three groups; balancing and limits
 	{"refusals", refuseSpecs},                  // with messages that help
 	{"charts", tryCharts},                      // all that they can render
 	{"conditions", reportObstacles},            // that the schema cannot know
