@@ -164,6 +164,26 @@ restore:
   resources: {}
   podTemplate: {labels: {}, annotations: {}, spec: {}}
 
+# Fills the empty cluster from a running Redis or Valkey, and follows its writes. status.import has the phase and the lag.
+import:
+  # Such as redis://redis:6379, or rediss:// for TLS. Empty: off.
+  from: ""
+  user: ""
+  # A Secret with the source's password, and the key of the password in it.
+  passwordSecretName: ""
+  passwordSecretKey: password
+  # caSecretName: redis-ca               # with ca.crt
+  # sourceCertificateSecretName: client  # with tls.crt and tls.key, if the source demands them
+  # targetCertificateSecretName: client  # the same for this cluster
+  # Follow; then Switch, which pauses the source's writes; then Done, once all clients have moved.
+  step: Follow
+  # restart: true  # empty an unfinished import, and start again
+  # maxSpool: 4Gi
+  # Room for the source's snapshot plus maxSpool. An empty size: the node's disk.
+  scratch: {size: "", className: ""}
+  resources: {}
+  podTemplate: {labels: {}, annotations: {}, spec: {}}
+
 # Gives up shard groups that have lost their majority, and rescues their slots. The condition Ready has the values.
 rescue: {}
 #   groups: [2]

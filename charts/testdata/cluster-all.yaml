@@ -67,6 +67,17 @@ restore:
   scratch: {size: 100Gi, className: fast}
   resources: {limits: {cpu: 1.5}}
   podTemplate: {labels: {tier: batch}}
+import:
+  from: rediss://redis:6380
+  user: mover
+  passwordSecretName: redis
+  passwordSecretKey: redis-password
+  caSecretName: redis-ca
+  step: Switch
+  restart: true
+  maxSpool: 10Gi
+  scratch: {size: 50Gi, className: fast}
+  resources: {requests: {cpu: 0.5}}
 replacementDelay: Never
 moveMembers: true
 hibernate: true

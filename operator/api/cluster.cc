@@ -138,6 +138,7 @@ absl::StatusOr<Cluster> ParseCluster(const Json& object) {
   KDB_RETURN_IF_ERROR(ParseTls(PartAt(spec, "/tls"), &cluster.tls));
   KDB_ASSIGN_OR_RETURN(cluster.backup, ParseBackup(PartAt(spec, "/backup")));
   cluster.restore = ParseRestore(PartAt(spec, "/restore"));
+  cluster.live_import = ParseImport(PartAt(spec, "/import"));
   cluster.rescue = ParseRescue(spec);
   KDB_RETURN_IF_ERROR(ParseDelay(spec, &cluster));
   cluster.move_members = At<bool>(spec, "/moveMembers", false);

@@ -9,6 +9,7 @@
 
 #include "absl/status/statusor.h"
 #include "operator/api/backup.h"
+#include "operator/api/import.h"
 #include "operator/api/rescue.h"
 #include "operator/api/sharing.h"
 #include "operator/api/tls.h"
@@ -92,6 +93,7 @@ struct Cluster {
   Tls tls;
   std::optional<Backup> backup;
   std::optional<Restore> restore;
+  std::optional<Import> live_import;
   Rescue rescue;
   std::optional<std::chrono::milliseconds> replacement_delay;  // nothing: never replace
   bool move_members = false;                                   // to other volumes or nodes

@@ -77,6 +77,15 @@ std::optional<Event> RescueEvent(const api::Cluster& cluster, const kube::Json& 
   return Event{true, "RescueIgnored", TextAt(status, "/rescue/ignored")};
 }
 
+std::optional<Event> ImportEvent(const api::Cluster& cluster, const kube::Json& status) {
+  const std::string phase = TextAt(status, "/import/phase");
+  const std::string message = TextAt(status, "/import/message");
+  if (phase == TextAt(cluster.status, "/import/phase")) return std::nullopt;
+  if (phase == "ClientsMayMove") return Event{false, phase, message};
+  if (phase != "Switched" && phase != "Failed") return std::nullopt;
+  return Event{phase == "Failed", "Import" + phase, message};
+}
+
 void AddSharingEvents(const api::Cluster& cluster, const kube::Json& status,
                       std::vector<Event>* events) {
   for (const char* type : {"DatabasesLimited", "Balanced"}) {
@@ -100,10 +109,11 @@ void AddSharingEvents(const api::Cluster& cluster, const kube::Json& status,
 std::vector<Event> EventsOf(const api::Cluster& cluster, const tasks::Pass& pass,
                             const kube::Json& status) {
   std::vector<Event> events;
-  for (const auto& event : {ReadyEvent(cluster, pass.Worst(tasks::Concern::kHealth), status),
-                            ScalingEvent(cluster, pass.Worst(tasks::Concern::kScaling), status),
-                            RoundsEvent(cluster, status), BackupEvent(cluster, status),
-                            RestoreEvent(cluster, status), RescueEvent(cluster, status)}) {
+  for (const auto& event :
+       {ReadyEvent(cluster, pass.Worst(tasks::Concern::kHealth), status),
+        ScalingEvent(cluster, pass.Worst(tasks::Concern::kScaling), status),
+        RoundsEvent(cluster, status), BackupEvent(cluster, status), RestoreEvent(cluster, status),
+        RescueEvent(cluster, status), ImportEvent(cluster, status)}) {
     if (event) events.push_back(*event);
   }
   AddSharingEvents(cluster, status, &events);

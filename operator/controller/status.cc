@@ -235,6 +235,7 @@ Json StatusOf(const Scope& scope, const tasks::Pass& pass, const std::string& no
   if (scope.catalog) status["groups"] = Groups(scope);
   if (Json outage = OutageStatus(scope); !outage.is_null()) status["outage"] = std::move(outage);
   if (Json rescue = RescueStatus(scope); !rescue.is_null()) status["rescue"] = std::move(rescue);
+  if (!scope.import_status.is_null()) status["import"] = scope.import_status;
   AddBackups(scope, pass, now, &status);
   AddSharing(scope, pass, now, &status);
   AddOperators(scope, operators, now, &status);

@@ -34,6 +34,8 @@ constexpr char kEvictableAnnotation[] =
 // A finished pod keeps its log, but also its scratch volume.
 constexpr int kKeepJobSeconds = 24 * 3600;
 constexpr int kJobRetries = 2;
+constexpr int kImportRetries = 6;
+constexpr char kImportStepDir[] = "/etc/eraftkdb-import";
 constexpr std::chrono::seconds kShortestDeadline{3600};
 
 // One run of kdb-backup.
@@ -196,7 +198,8 @@ Json BackupPod(const api::Cluster& cluster, const api::BackupPods& pods, const I
   if (run.verb == "archive") pod["metadata"]["annotations"][kEvictableAnnotation] = "kdb-scratch";
   if (!run.role.empty()) AddCallerTls(cluster, run.role, &pod);
   AddUsersParts(cluster, pods, &pod);
-  if (pods.scratch_size.empty() && run.verb != "create" && run.verb != "archive") {
+  const bool replays = run.verb != "create" && run.verb != "archive" && run.verb != "import";
+  if (pods.scratch_size.empty() && replays) {
     LimitScratch(cluster, &pod["spec"]["containers"][0]["resources"]);
   }
   if (!pods.store.service_account.empty()) {
@@ -257,6 +260,40 @@ Desired Scheduled(const api::Cluster& cluster, const std::string& name, const st
                   {"successfulJobsHistoryLimit", 1},
                   {"failedJobsHistoryLimit", 1},
                   {"jobTemplate", job}}}});
+}
+
+void AddPassword(const char* variable, const std::string& secret, const std::string& key,
+                 Json* spec) {
+  if (secret.empty()) return;
+  const Json source{{"secretKeyRef", {{"name", secret}, {"key", key}}}};
+  (*spec)["containers"][0]["env"].push_back({{"name", variable}, {"valueFrom", source}});
+}
+
+// Mounts one key of a Secret, and gives its path to the flag.
+void AddSecretFile(const std::string& name, const char* flag, const std::string& secret,
+                   const char* key, Json* spec) {
+  if (secret.empty()) return;
+  const std::string dir = "/etc/eraftkdb-" + name;
+  const Json file{{"key", key}, {"path", key}};
+  AddVolume("kdb-" + name, dir.c_str(), true,
+            {{"secret", {{"secretName", secret}, {"items", Json::array({file})}}}}, spec);
+  (*spec)["containers"][0]["args"].push_back(fmt::format("{}={}/{}", flag, dir, key));
+}
+
+void AddImportLogins(const api::Cluster& cluster, const api::Import& spec,
+                     const ImportTarget& target, Json* pod) {
+  AddVariable("KDB_FROM_USER", spec.user, pod);
+  AddPassword("KDB_FROM_PASSWORD", spec.password_secret, spec.password_key, pod);
+  AddSecretFile("source-ca", "--from-cacert", spec.ca_secret, "ca.crt", pod);
+  AddSecretFile("source-cert", "--from-cert", spec.source_certificate_secret, "tls.crt", pod);
+  AddSecretFile("source-key", "--from-key", spec.source_certificate_secret, "tls.key", pod);
+  const std::string connection = ConnectionName(cluster);
+  if (cluster.auth) AddPassword("KDB_PASSWORD", connection, api::kPasswordKey, pod);
+  if (!target.tls) return;
+  (*pod)["containers"][0]["args"].push_back("--tls");
+  if (target.has_ca) AddSecretFile("target-ca", "--cacert", connection, "ca.crt", pod);
+  AddSecretFile("target-cert", "--cert", spec.target_certificate_secret, "tls.crt", pod);
+  AddSecretFile("target-key", "--key", spec.target_certificate_secret, "tls.key", pod);
 }
 
 }  // namespace
@@ -381,6 +418,37 @@ std::set<uint64_t> GroupsOfRescueJob(const Json& job) {
     gids.insert(kube::At<uint64_t>(gid, "", 0));
   }
   return gids;
+}
+
+Desired ImportJob(const api::Cluster& cluster, const api::Import& spec,
+                  const ImportTarget& target) {
+  Invocation run{.verb = "import",
+                 .flags = {"--from=" + spec.from, "--follow",
+                           fmt::format("--to={}:{}", target.host, kRedisPort),
+                           fmt::format("--http=:{}", kAdminPort),
+                           fmt::format("--control={}/step", kImportStepDir)}};
+  if (!spec.max_spool.empty()) {
+    run.flags.push_back(fmt::format("--max-spool={}", ParseQuantity(spec.max_spool).value_or(0)));
+  }
+  if (spec.restart) run.flags.emplace_back("--restart");
+  Json job = JobTemplate(cluster, spec.pods, run);
+  Json& pod = job["spec"]["template"];
+  AddImportLogins(cluster, spec, target, &pod["spec"]);
+  Json step{{"path", "step"}};
+  step["fieldRef"]["fieldPath"] = fmt::format("metadata.annotations['{}']", kImportStepAnnotation);
+  AddVolume("kdb-import", kImportStepDir, true, {{"downwardAPI", {{"items", Json::array({step})}}}},
+            &pod["spec"]);
+  job["metadata"]["annotations"][kJobStampAnnotation] = fmt::format("{:08x}", Crc32c(pod.dump()));
+  job["metadata"]["annotations"][kRequestAnnotation] = spec.from;
+  // A failed Job must stay, or the operator would start it again unasked.
+  job["spec"].erase("ttlSecondsAfterFinished");
+  job["spec"]["backoffLimit"] = kImportRetries;
+  // These need a person: the data differs, the import cannot resume, or the source got a late
+  // write.
+  const Json codes{{"containerName", kBackupContainer}, {"operator", "In"}, {"values", {2, 3, 4}}};
+  Json& rules = job["spec"]["podFailurePolicy"]["rules"];
+  rules.insert(rules.begin(), Json{{"action", "FailJob"}, {"onExitCodes", codes}});
+  return Owned(kube::kJob, cluster, ImportName(cluster), Json::object(), job);
 }
 
 }  // namespace kdb::resources

@@ -17,10 +17,12 @@ inline constexpr char kVerbLabel[] = "kdb.eraft.io/verb";
 inline constexpr char kLocationAnnotation[] = "kdb.eraft.io/location";
 // The annotation of Jobs that has a checksum of their pod template.
 inline constexpr char kJobStampAnnotation[] = "kdb.eraft.io/job-template";
-// The annotation of the Job of a restore or a rescue that says what it was asked to do.
+// The annotation of the Job of a restore, rescue or import that says what it was asked to do.
 inline constexpr char kRequestAnnotation[] = "kdb.eraft.io/request";
 // The annotation of a KDBBackup that has its result. Copies of the object lack its status.
 inline constexpr char kResultAnnotation[] = "kdb.eraft.io/result";
+// The annotation of an import's pod that kdb-backup reads as the word that a person would type.
+inline constexpr char kImportStepAnnotation[] = "kdb.eraft.io/import-step";
 inline constexpr char kBackupContainer[] = "backup";
 
 // A cluster's name has at most 40 characters, and a CronJob's may have 52.
@@ -30,6 +32,7 @@ inline std::string ArchiveName(const api::Cluster& cluster) { return cluster.nam
 // The Job, and the ConfigMap that marks the volumes as half restored.
 inline std::string RestoreName(const api::Cluster& cluster) { return cluster.name + "-restore"; }
 inline std::string RescueName(const api::Cluster& cluster) { return cluster.name + "-rescue"; }
+inline std::string ImportName(const api::Cluster& cluster) { return cluster.name + "-import"; }
 
 // Where the backups of the cluster with this id lie. Results from another location say nothing
 // about them.
@@ -58,5 +61,14 @@ Desired RescueJob(const api::Cluster& cluster, const std::string& cluster_id,
                   const std::set<uint64_t>& targets, const std::string& whole_until = "");
 // Returns the lost groups that such a Job was made for.
 std::set<uint64_t> GroupsOfRescueJob(const kube::Json& job);
+
+// How an import reaches the proxies.
+struct ImportTarget {
+  std::string host;
+  bool tls = false;
+  bool has_ca = false;  // in the Secret of the connection
+};
+// The Job does not depend on `spec.step`.
+Desired ImportJob(const api::Cluster& cluster, const api::Import& spec, const ImportTarget& target);
 
 }  // namespace kdb::resources

@@ -48,6 +48,10 @@ inline std::string CrossGroupName(const api::Cluster& cluster) {
 }
 // The ConfigMap with the attempts to move pods to other nodes.
 inline std::string MovesName(const api::Cluster& cluster) { return cluster.name + "-moves"; }
+// The Secret with all that a client needs.
+inline std::string ConnectionName(const api::Cluster& cluster) {
+  return cluster.name + "-connection";
+}
 // The Secret with the operator's CA. No pod mounts it.
 std::string AuthorityName(const api::Cluster& cluster);
 // The Secret with the certificates in use. Each pod mounts only its own.

@@ -204,8 +204,8 @@ std::vector<Desired> ProxyObjects(const Cluster& cluster) {
 Desired NetworkPolicy(const Cluster& cluster) {
   Json pods = Matching(Selector(cluster, ""));
   Json components = Json::array({"meta", "shard"});
-  // The operator reads the archive's metrics, also in a namespace that denies all by default.
-  if (cluster.backup) components.push_back(kBackupComponent);
+  // The operator reads these pods' metrics, also in a namespace that denies all by default.
+  if (cluster.backup || cluster.live_import) components.push_back(kBackupComponent);
   pods["matchExpressions"].push_back(
       {{"key", kComponentLabel}, {"operator", "In"}, {"values", std::move(components)}});
   return IngressPolicy(cluster, PolicyName(cluster), std::move(pods),
@@ -237,7 +237,7 @@ Desired ConnectionSecret(const Cluster& cluster, const std::string& password, co
     texts["tlsUri"] = tls_uri;
     if (!ca.empty()) texts["ca.crt"] = ca;
   }
-  return Owned(kube::kSecret, cluster, cluster.name + "-connection", Labels(cluster, ""),
+  return Owned(kube::kSecret, cluster, ConnectionName(cluster), Labels(cluster, ""),
                {{"type", "Opaque"}, {"data", SecretData(texts)}});
 }
 

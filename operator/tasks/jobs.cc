@@ -47,7 +47,21 @@ constexpr FlagField kFlagFields[] = {{"--store", "store"},
                                      {"--allow-mismatch", "allowMismatch", true},
                                      {"--any-architecture", "anyArchitecture", true}};
 
+constexpr FlagField kImportFields[] = {{"--from", "from"},
+                                       {"--from-user", "user"},
+                                       {"--from-password", "passwordSecretName"},
+                                       {"--from-cacert", "caSecretName"},
+                                       {"--from-cert", "sourceCertificateSecretName"},
+                                       {"--cert", "targetCertificateSecretName"},
+                                       {"--max-spool", "maxSpool"},
+                                       {"--restart", "restart"},
+                                       {"--scratch", "scratch"}};
+
 std::string FieldOrWord(const std::string& word, const std::string& verb) {
+  if (verb == "import") {
+    const auto* found = std::ranges::find(kImportFields, word, &FlagField::flag);
+    return found == std::end(kImportFields) ? word : fmt::format("spec.import.{}", found->field);
+  }
   if (verb == "rescue" && word == "--empty") return "spec.rescue.acceptEmptySlots";
   if (verb == "rescue" && word == "--choose-again") return "spec.rescue.chooseAgain";
   const bool restores = verb == "restore";
@@ -146,8 +160,10 @@ JobState StateOfPods(const Scope& scope, const std::vector<kube::Object>& pods) 
   return state;
 }
 
-Outcome CheckStoreSecret(Scope& scope, const std::string& name, const std::string& field,
-                         const std::vector<std::string>& keys) {
+}  // namespace
+
+Outcome CheckSecret(Scope& scope, const std::string& name, const std::string& field,
+                    const std::vector<std::string>& keys) {
   if (name.empty()) return Done();
   const auto secret = scope.api.Get(kube::kSecret, scope.cluster.ns, name);
   if (absl::IsNotFound(secret.status())) {
@@ -160,8 +176,6 @@ Outcome CheckStoreSecret(Scope& scope, const std::string& name, const std::strin
   }
   return Done();
 }
-
-}  // namespace
 
 JobState StateOfJob(const Scope& scope, const kube::Json& job) {
   const std::vector<kube::Object> pods = PodsOfJob(scope, job);
@@ -234,9 +248,9 @@ Outcome DeleteJob(Scope& scope, const kube::Json& job) {
 }
 
 Outcome CheckStore(Scope& scope, const api::BackupStore& store, const std::string& field) {
-  Outcome worst = CheckStoreSecret(scope, store.credentials_secret, field,
-                                   {"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"});
-  KeepWorse(CheckStoreSecret(scope, store.ca_secret, field, {"ca.crt"}), &worst);
+  Outcome worst = CheckSecret(scope, store.credentials_secret, field,
+                              {"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"});
+  KeepWorse(CheckSecret(scope, store.ca_secret, field, {"ca.crt"}), &worst);
   if (!worst.done() || store.claim.empty()) return worst;
   const absl::Status status =
       scope.api.Get(kube::kVolumeClaim, scope.cluster.ns, store.claim).status();

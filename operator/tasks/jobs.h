@@ -39,6 +39,9 @@ bool IsOutdatedJob(const kube::Json& job, const kube::Json& wanted);
 // Deletes its pods, too.
 Outcome DeleteJob(Scope& scope, const kube::Json& job);
 
+// Fails if the Secret or one of its keys is missing. An empty name needs none.
+Outcome CheckSecret(Scope& scope, const std::string& name, const std::string& field,
+                    const std::vector<std::string>& keys);
 // Fails if a Secret or the claim of the store is missing: a pod would wait for it without a word.
 // `field` is the store's place in the spec.
 Outcome CheckStore(Scope& scope, const api::BackupStore& store, const std::string& field);

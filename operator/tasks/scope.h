@@ -49,6 +49,10 @@ struct Memory {
   std::chrono::nanoseconds next_user_check{0};
   Outcome users;
 
+  // The last answer of the import's pod.
+  kube::Json import_progress;
+  std::chrono::nanoseconds next_import_look{0};
+
   // When a rescue began to wait for a proxy that has an old catalog.
   std::optional<std::chrono::nanoseconds> old_catalog_since;
   // When a running member of a lost group began not to report its copy.
@@ -117,6 +121,8 @@ struct Scope {
   kube::Json restored = {};     // for status.restored; null: no restore has ended
   // ReadBackups sets it.
   BackupRecord backups = {};
+  // For status.import. ReadImport sets it, and KeepImport adds why no Job starts.
+  kube::Json import_status = {};
 
   // A meta server answers that it belongs to a cluster.
   bool IsFounded() const;

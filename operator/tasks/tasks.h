@@ -86,6 +86,10 @@ Outcome KeepBackups(Scope& scope);
 Outcome RunRequestedBackups(Scope& scope);
 // Finds out from the Jobs and the archive what can be restored.
 Outcome ReadBackups(Scope& scope);
+// Finds out the phase and the lag of spec.import.
+Outcome ReadImport(Scope& scope);
+// Starts, replaces or deletes the Job of spec.import, and passes the step on to its pod.
+Outcome KeepImport(Scope& scope);
 // Creates and joins the groups that a higher count asks for.
 Outcome AddGroups(Scope& scope);
 // Tells meta which groups share the slots, and follows the moves.
@@ -154,6 +158,8 @@ inline constexpr Task kTasks[] = {
     {"backups", KeepBackups, {"finalizer"}, Concern::kBackups},
     {"requests", RunRequestedBackups, {"finalizer"}, Concern::kTuning},
     {.name = "results", .run = ReadBackups, .concern = Concern::kBackups, .looks = true},
+    {.name = "lag", .run = ReadImport, .concern = Concern::kTuning, .looks = true},
+    {"import", KeepImport, {"finalizer"}, Concern::kTuning},
     {"add", AddGroups, {"objects", "proxies", "slots", "rescue"}, Concern::kScaling},
     {"spread", SpreadSlots, {"objects", "proxies", "slots", "rescue"}, Concern::kScaling},
     {"remove", RemoveGroups, {"catalog", "rescue"}, Concern::kScaling},

@@ -38,6 +38,8 @@ spec:
         - {name: Reason, type: string, jsonPath: '.status.conditions[?(@.type=="Ready")].reason'}
         - {name: Scaling, type: string, jsonPath: .status.scaling.summary}
         - {name: Age, type: date, jsonPath: .metadata.creationTimestamp}
+        - {name: Import, type: string, jsonPath: .status.import.phase, priority: 1}
+        - {name: Lag, type: integer, jsonPath: .status.import.lagSeconds, priority: 1}
       schema:
         openAPIV3Schema:
           description: >-
@@ -98,6 +100,13 @@ spec:
                 oldSelf.status.restored.allowStale == (has(self.spec.restore.allowStale) && self.spec.restore.allowStale)
               fieldPath: .spec.restore
               message: "the restore has ended, so another store or allowStale would do nothing: remove spec.restore, or create another KDBCluster for it"
+            # `import` is a reserved word in these rules.
+            - rule: >-
+                self.spec.__import__.step != 'Done' || oldSelf.spec.__import__.step == 'Done' ||
+                self.spec.__import__.from == '' || oldSelf.spec.__import__.from == '' ||
+                has(oldSelf.status.__import__) && has(oldSelf.status.__import__.clientsMayMove)
+              fieldPath: .spec.import.step
+              message: "clients may not move yet: set Switch, wait until status.import.phase is ClientsMayMove, move them, and then set Done"
           properties:
             apiVersion:
               type: string
@@ -690,7 +699,7 @@ spec:
                       description: Room for the data of the largest shard group, while it is verified or restored.
                       type: object
                       default: {}
-                      properties:
+                      properties: &scratchFields
                         size:
                           description: Size of a volume for each pod, such as 100Gi. Empty means the node's disk.
                           type: string
@@ -761,6 +770,68 @@ spec:
                       description: Replay on another kind of processor than the servers had. Some floating point results may differ.
                       type: boolean
                     scratch: *scratch
+                    resources: *backupResources
+                    podTemplate: *backupPods
+                import:
+                  description: Fills the empty cluster from a running Redis or Valkey, and follows its writes. It is on if `from` is set.
+                  type: object
+                  default: {}
+                  properties:
+                    from:
+                      description: The source, such as redis://redis:6379, or rediss:// for TLS.
+                      type: string
+                      maxLength: 300
+                      default: ""
+                      x-kubernetes-validations:
+                        - rule: "!self.contains('@')"
+                          message: "the address must not have a login: set user and passwordSecretName"
+                        - rule: self.matches('^((rediss?://)?[^ /?]+/?0?)?$')
+                          message: "not an address: write it like redis://redis:6379, without a database"
+                    user:
+                      description: The user at the source.
+                      type: string
+                      maxLength: 253
+                    passwordSecretName:
+                      description: Name of a Secret with the source's password.
+                      type: string
+                      maxLength: 253
+                    passwordSecretKey:
+                      description: The key of the password in that Secret.
+                      type: string
+                      maxLength: 253
+                      default: password
+                    caSecretName:
+                      description: Name of a Secret with the ca.crt of the source's certificate.
+                      type: string
+                      maxLength: 253
+                    sourceCertificateSecretName:
+                      description: Name of a Secret with tls.crt and tls.key, if the source demands a client certificate.
+                      type: string
+                      maxLength: 253
+                    targetCertificateSecretName:
+                      description: The same for this cluster, if it has tls.clientCASecretName.
+                      type: string
+                      maxLength: 253
+                    step:
+                      description: Switch compares the data and pauses the source's writes. Done confirms that all clients have moved.
+                      type: string
+                      enum: [Follow, Switch, Done]
+                      default: Follow
+                    restart:
+                      description: Empties an unfinished import, and starts again. It never empties other data.
+                      type: boolean
+                    maxSpool:
+                      description: The most writes that may wait to be applied, 4Gi by default.
+                      type: string
+                      maxLength: 32
+                      x-kubernetes-validations:
+                        - rule: isQuantity(self) && !quantity(self).isLessThan(quantity('1Mi'))
+                          message: "not a size of at least 1Mi: write it like 10Gi"
+                    scratch:
+                      description: Room for the source's snapshot plus maxSpool.
+                      type: object
+                      default: {}
+                      properties: *scratchFields
                     resources: *backupResources
                     podTemplate: *backupPods
                 rescue:
@@ -948,6 +1019,43 @@ spec:
                       maxLength: 2048
                     allowStale:
                       description: Its allowStale. It is present with the store.
+                      type: boolean
+                import:
+                  description: Present while spec.import has a source.
+                  type: object
+                  properties:
+                    from:
+                      description: The source that the other fields are about.
+                      type: string
+                    phase:
+                      description: >-
+                        Pending, Connecting, Receiving, Checking, Loading, Following, CaughtUp, Comparing, Pausing, ClientsMayMove or
+                        Switched, in this order. Otherwise Failed, Skipped or Unknown.
+                      type: string
+                    message:
+                      description: What happens, or what to do.
+                      type: string
+                    pod:
+                      description: The pod that runs the import, or that told clients to move.
+                      type: string
+                    lagBytes:
+                      description: Bytes of the source's writes that are not applied yet.
+                      type: integer
+                      format: int64
+                    lagSeconds:
+                      description: How far the cluster is behind the source.
+                      type: integer
+                      format: int64
+                    percent:
+                      description: Progress of Receiving, Checking or Loading.
+                      type: integer
+                      format: int64
+                    secondsLeft:
+                      description: An estimate for this phase.
+                      type: integer
+                      format: int64
+                    clientsMayMove:
+                      description: True from the phase ClientsMayMove on. No new Job starts then.
                       type: boolean
                 outage:
                   description: Present while groups have no majority.

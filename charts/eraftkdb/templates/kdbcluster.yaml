@@ -5,10 +5,13 @@
 {{- range $part := list $spec.meta $spec.shards $spec.proxy }}
 {{- $_ := set $part "resources" (include "cluster.resources" $part.resources | fromYaml) }}
 {{- end }}
-{{- range $part := list $spec.backup $spec.restore }}
+{{- range $part := list $spec.backup $spec.restore $spec.import }}
 {{- if ($part).resources }}
 {{- $_ := set $part "resources" (include "cluster.resources" $part.resources | fromYaml) }}
 {{- end }}
+{{- end }}
+{{- if not ($spec.import).from }}
+{{- $_ := unset $spec "import" }}
 {{- end }}
 {{- $name := include "cluster.name" . }}
 {{- if (.Values.certManager).clusterIssuer }}

@@ -1,0 +1,192 @@
+#include <gmock/gmock.h>
+
+#include <chrono>
+#include <string>
+
+#include "operator/controller/backup_fixture_test.h"
+#include "operator/resources/backup.h"
+#include "operator/tasks/scaling_checks.h"
+
+namespace kdb::controller {
+namespace {
+
+using ::testing::Contains;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::Not;
+
+class ImportTest : public BackupFixture {
+ protected:
+  static constexpr char kJob[] = "my-import";
+  static constexpr char kSource[] = R"({"import": {"from": "redis://old:6379"}})";
+
+  ImportTest() { servers_.meta_level = tasks::kMetaLevelOfWeights; }
+
+  void Change(const std::string& spec) {
+    PatchSpec(spec);
+    Rounds(2);
+  }
+  void RunImport() {
+    Start();
+    Change(kSource);
+    pod_ = StartJobPod(kJob);
+    Patch(kube::kPod, pod_, Json::parse(R"({"status": {"podIP": "10.9.9.9",
+        "containerStatuses": [{"name": "backup", "state": {"running": {"startedAt": "now"}}}]}})"));
+  }
+  void Report(const char* phase, int lag = 0, int seconds = 5) {
+    servers_.metrics["10.9.9.9:9080"] = fmt::format(
+        "kdb_import_phase{{phase=\"connecting\"}} 0\nkdb_import_phase{{phase=\"{}\"}} 1\n"
+        "kdb_import_lag_bytes {}\nkdb_import_lag_seconds 2.6\nkdb_import_progress_ratio 0.4\n"
+        "kdb_import_remaining_seconds -1\n",
+        phase, lag);
+    PassAfter(std::chrono::seconds(seconds));
+  }
+  void End(bool succeeded, const std::string& report) {
+    EndJobPod(pod_, succeeded, report);
+    EndJob(kJob, succeeded);
+    Pass();
+  }
+  std::string Word() {
+    return kube::AnnotationOf(Get(kube::kPod, pod_), resources::kImportStepAnnotation);
+  }
+  std::string Phase() { return StatusText("/import/phase"); }
+
+  std::string pod_;
+};
+
+TEST_F(ImportTest, OneValueStartsTheJobOnceTheClusterServes) {
+  CreateCluster(kSource);
+  Pass();
+  EXPECT_EQ(Phase(), "Pending");
+  EXPECT_FALSE(Has(kube::kJob, kJob));
+  Converge();
+  EXPECT_THAT(Arguments(kube::kJob, kJob),
+              ElementsAre("import", "--report=/dev/termination-log", "--from=redis://old:6379",
+                          "--follow", "--to=my-proxy.shop.svc:6379", "--http=:9080",
+                          "--control=/etc/eraftkdb-import/step"));
+}
+
+TEST_F(ImportTest, UsesTlsAndRestartsNoPod) {
+  Install();
+  const auto pods = PodUids();
+  PatchSpec(kSource);
+  Finish();
+  EXPECT_THAT(Arguments(kube::kJob, kJob), Contains("--cacert=/etc/eraftkdb-target-ca/ca.crt"));
+  EXPECT_EQ(PodUids(), pods);
+}
+
+TEST_F(ImportTest, ThePasswordStaysInItsSecret) {
+  Start(R"({"import": {"from": "old", "passwordSecretName": "old", "passwordSecretKey": "pw"}})");
+  EXPECT_THAT(StatusText("/import/message"), HasSubstr("there is no Secret old"));
+  WriteSecret("old", {{"pw", "sesame"}});
+  Pass();
+  const std::string job = Get(kube::kJob, kJob).dump();
+  EXPECT_THAT(job, HasSubstr(R"("secretKeyRef":{"key":"pw","name":"old"})"));
+  EXPECT_THAT(job, Not(HasSubstr("sesame")));
+}
+
+TEST_F(ImportTest, AnOlderImageIsNamed) {
+  --servers_.meta_level;
+  Start(kSource);
+  EXPECT_THAT(StatusText("/import/message"), HasSubstr("set a newer spec.image"));
+  EXPECT_FALSE(Has(kube::kJob, kJob));
+}
+
+TEST_F(ImportTest, TheLagChangesEveryFiveSecondsAndIsNeverStale) {
+  RunImport();
+  Report("loading", 700);
+  EXPECT_EQ(Status()["import"], Json::parse(R"({"from": "redis://old:6379", "phase": "Loading",
+      "pod": "my-import-p1",
+      "message": "the Job loads the snapshot", "lagBytes": 700, "lagSeconds": 3, "percent": 40})"));
+  Report("following", 800, 1);
+  EXPECT_EQ(Status()["import"]["lagBytes"], 700);
+  Report("following", 900, 4);
+  EXPECT_EQ(Status()["import"]["lagBytes"], 900);
+  EXPECT_EQ(Condition("Ready"), "True Healthy");
+  servers_.metrics.clear();
+  Rounds(1);
+  EXPECT_EQ(Phase(), "Unknown");
+  EXPECT_FALSE(Status()["import"].contains("lagBytes"));
+}
+
+TEST_F(ImportTest, TheStepsReachThePodAndNoJobFollowsTheSwitch) {
+  RunImport();
+  Report("caught-up");
+  EXPECT_EQ(Word(), "");
+  Change(R"({"import": {"step": "Switch"}})");
+  EXPECT_EQ(Word(), "switch");
+  Report("clients-may-move");
+  Change(R"({"import": {"step": "Done"}})");
+  EXPECT_EQ(Word(), "done");
+  End(true, "{}");
+  EXPECT_THAT(Events(), ElementsAre("Normal ClientsMayMove", "Normal ImportSwitched"));
+  ASSERT_TRUE(api_.Delete(kube::kJob, "shop", kJob, {}).ok());
+  Restart();
+  Change(R"({"import": {"step": "Follow", "restart": true}})");
+  EXPECT_EQ(Phase(), "Switched");
+  EXPECT_FALSE(Has(kube::kJob, kJob));
+}
+
+TEST_F(ImportTest, AFailureNamesTheFieldAndStartsAgainOnlyIfAsked) {
+  RunImport();
+  End(false, R"({"error": "cannot resume: use --restart"})");
+  Rounds(2);
+  EXPECT_EQ(Phase(), "Failed");
+  EXPECT_THAT(StatusText("/import/message"), HasSubstr("use spec.import.restart"));
+  EXPECT_THAT(Events(), ElementsAre("Warning ImportFailed"));
+  Change(R"({"import": {"restart": true}})");
+  EXPECT_THAT(Arguments(kube::kJob, kJob), Contains("--restart"));
+}
+
+TEST_F(ImportTest, AFailureAfterClientsMayMoveStartsNothing) {
+  RunImport();
+  Report("clients-may-move");
+  End(false, R"({"error": "a write reached the source"})");
+  Change(R"({"import": {"restart": true}})");
+  EXPECT_THAT(StatusText("/import/message"), HasSubstr("the source takes writes again"));
+  EXPECT_THAT(Arguments(kube::kJob, kJob), Not(Contains("--restart")));
+}
+
+TEST_F(ImportTest, AKillAfterClientsMayMoveFailsAtOnceAlthoughTheJobRetries) {
+  RunImport();
+  Report("clients-may-move");
+  EndJobPod(pod_, false, "killed");
+  Pass();
+  EXPECT_THAT(Events(), Contains("Warning ImportFailed"));
+  FailWith(kJob, "the target is not empty");
+  EXPECT_THAT(StatusText("/import/message"), HasSubstr("writers now; pod my-import-p1: killed"));
+}
+
+TEST_F(ImportTest, AnotherChangeDoesNotRepeatAFailedSwitch) {
+  RunImport();
+  Change(R"({"import": {"step": "Switch"}})");
+  End(false, R"({"error": "the data differs"})");
+  Change(R"({"commonLabels": {"team": "shop"}})");
+  EXPECT_EQ(Phase(), "Failed");
+  EXPECT_THAT(StatusText("/import/message"), HasSubstr("set spec.import.step to Follow"));
+}
+
+TEST_F(ImportTest, ARunningJobEndsOnlyWithItsSourceOrByHibernation) {
+  RunImport();
+  const std::string uid = kube::UidOf(Get(kube::kJob, kJob));
+  Change(R"({"import": {"maxSpool": "9Gi"}})");
+  EXPECT_EQ(kube::UidOf(Get(kube::kJob, kJob)), uid);
+  Change(R"({"import": {"from": "other"}})");
+  EXPECT_THAT(Arguments(kube::kJob, kJob), Contains("--from=other"));
+  Change(R"({"import": null})");
+  EXPECT_FALSE(Has(kube::kJob, kJob));
+  EXPECT_FALSE(Status().contains("import"));
+  Change(kSource);
+  ASSERT_TRUE(Has(kube::kJob, kJob));
+  Change(R"({"hibernate": true})");
+  EXPECT_FALSE(Has(kube::kJob, kJob));
+}
+
+TEST_F(ImportTest, ValuesOfAFinishedImportStartNoneInANewCluster) {
+  Start(R"({"import": {"from": "old", "step": "Done"}})");
+  EXPECT_EQ(Phase(), "Skipped");
+  EXPECT_FALSE(Has(kube::kJob, kJob));
+}
+
+}  // namespace
+}  // namespace kdb::controller

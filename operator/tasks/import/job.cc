@@ -1,0 +1,107 @@
+// Runs the Job of spec.import. kdb-backup itself refuses a target with other data, so a Job that
+// starts once too often writes nothing.
+#include <fmt/format.h>
+
+#include <string>
+
+#include "operator/resources/backup.h"
+#include "operator/resources/names.h"
+#include "operator/resources/tls.h"
+#include "operator/tasks/import/progress.h"
+#include "operator/tasks/jobs.h"
+#include "operator/tasks/objects.h"
+#include "operator/tasks/rollouts.h"
+#include "operator/tasks/scaling_checks.h"
+#include "operator/tasks/tasks.h"
+
+namespace kdb::tasks {
+namespace {
+
+// Where TLS is optional, the Job uses it if that needs nothing more from the user.
+resources::ImportTarget TargetOfImport(const Scope& scope, const api::Import& spec) {
+  const api::Cluster& cluster = scope.cluster;
+  const api::PodTls& tls = scope.pod_tls;
+  const resources::Files& files = scope.memory.certificates.files;
+  resources::ImportTarget target{
+      .host = fmt::format("{}.{}.svc", resources::ProxyName(cluster), cluster.ns)};
+  const bool is_easy = cluster.tls.clients_secret.empty() &&
+                       (!tls.client_certificates || !spec.target_certificate_secret.empty());
+  target.tls = tls.clients == api::ClientTls::kRequired || (tls.ServesClients() && is_easy);
+  if (!target.tls) return target;
+  target.has_ca = !FileOf(files, resources::kClientsCaFile).empty();
+  if (const std::string other = OtherTlsHost(cluster, files); !other.empty()) {
+    target.host = other.find(':') == other.npos ? other : "[" + other + "]";
+  }
+  return target;
+}
+
+Outcome CheckImportSecrets(Scope& scope, const api::Import& spec) {
+  const std::string field = "spec.import";
+  Outcome worst = CheckSecret(scope, spec.password_secret, field, {spec.password_key});
+  KeepWorse(CheckSecret(scope, spec.ca_secret, field, {"ca.crt"}), &worst);
+  for (const std::string& name : {spec.source_certificate_secret, spec.target_certificate_secret}) {
+    KeepWorse(CheckSecret(scope, name, field, {"tls.crt", "tls.key"}), &worst);
+  }
+  if (worst.done() && scope.pod_tls.client_certificates && TargetOfImport(scope, spec).tls &&
+      spec.target_certificate_secret.empty()) {
+    return Fail("SecretMissing",
+                "the proxies demand a certificate: set spec.import.targetCertificateSecretName");
+  }
+  return worst;
+}
+
+Outcome StartImport(Scope& scope, const api::Import& spec) {
+  if (Outcome outcome = CheckImportSecrets(scope, spec); !outcome.done()) return outcome;
+  const kube::Object proxies =
+      Observed(scope, kube::kDeployment, resources::ProxyName(scope.cluster));
+  if (!scope.catalog || scope.roster.founding || scope.awaits_restore || proxies == nullptr ||
+      kube::At<int>(*proxies, "/status/readyReplicas", 0) == 0 || PendingRestart(scope)) {
+    return Deferred("WaitingForPods", "the import starts when the cluster serves its newest spec");
+  }
+  // That level came with the same release as the live import.
+  if (scope.catalog->apply_level() < kMetaLevelOfWeights) {
+    return Fail("UpgradeNeeded",
+                "spec.import needs release 0.8.0 or later: set a newer spec.image");
+  }
+  return CreateOnce(scope, resources::ImportJob(scope.cluster, spec, TargetOfImport(scope, spec)));
+}
+
+// The kubelet copies the annotation into the file that kdb-backup reads.
+Outcome PassStepOn(Scope& scope, api::Import::Step step, const kube::Json& pod) {
+  if (step == api::Import::Step::kFollow) return Done();
+  const std::string word = step == api::Import::Step::kSwitch ? "switch" : "done";
+  if (kube::AnnotationOf(pod, resources::kImportStepAnnotation) == word) return Done();
+  kube::Json patch;
+  patch["metadata"]["annotations"][resources::kImportStepAnnotation] = word;
+  const absl::Status status =
+      scope.api.Patch(kube::kPod, scope.cluster.ns, kube::NameOf(pod), patch).status();
+  return status.ok() ? Done() : ApiError(status);
+}
+
+}  // namespace
+
+Outcome KeepImport(Scope& scope) {
+  const api::Cluster& cluster = scope.cluster;
+  const kube::Object job = scope.store.Get(kube::kJob, cluster.ns, resources::ImportName(cluster));
+  if (!cluster.live_import) return job == nullptr ? Done() : DeleteJob(scope, *job);
+  const api::Import& spec = *cluster.live_import;
+  const bool may_start = spec.step != api::Import::Step::kDone && !cluster.hibernate &&
+                         !kube::At<bool>(scope.import_status, "/clientsMayMove", false);
+  if (job == nullptr) {
+    Outcome outcome = may_start ? StartImport(scope, spec) : Done();
+    if (!outcome.done()) scope.import_status["message"] = outcome.message;
+    return outcome;
+  }
+  if (!ImportsFrom(*job, spec.from) || (cluster.hibernate && !StateOfJob(scope, *job).Finished())) {
+    return DeleteJob(scope, *job);
+  }
+  // A running import keeps its settings and its image, because a new one may not be able to resume.
+  if (const kube::Object pod = ImportingPod(scope, *job)) return PassStepOn(scope, spec.step, *pod);
+  // Otherwise a new image could pause the source days after a failed switch, while nobody watches.
+  if (spec.step != api::Import::Step::kFollow && StateOfJob(scope, *job).Finished()) return Done();
+  const resources::Desired wanted =
+      resources::ImportJob(cluster, spec, TargetOfImport(scope, spec));
+  return may_start && IsOutdatedJob(*job, wanted.object) ? DeleteJob(scope, *job) : Done();
+}
+
+}  // namespace kdb::tasks

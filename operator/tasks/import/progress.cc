@@ -1,0 +1,165 @@
+#include "operator/tasks/import/progress.h"
+
+#include <fmt/format.h>
+
+#include <chrono>
+#include <cmath>
+#include <string_view>
+#include <utility>
+
+#include "absl/strings/numbers.h"
+#include "operator/resources/backup.h"
+#include "operator/tasks/jobs.h"
+#include "operator/tasks/nodes.h"
+#include "operator/tasks/pods.h"
+#include "operator/tasks/tasks.h"
+#include "pkg/base/text.h"
+
+namespace kdb::tasks {
+namespace {
+
+// Each new figure is a write of the status, which starts another pass.
+constexpr std::chrono::seconds kBetweenImportLooks{5};
+constexpr std::chrono::seconds kBetweenLooksInSwitch{1};
+constexpr double kLargestImportFigure = 1e15;
+
+struct ImportPhase {
+  const char* label = "";  // in the metric
+  const char* name = "";   // in the status
+  const char* message = "";
+  bool has_percent = false;
+};
+
+constexpr ImportPhase kImportPhases[] = {
+    {"connecting", "Connecting", "the Job connects to the source"},
+    {"receiving", "Receiving", "the source sends its snapshot", true},
+    {"checking", "Checking", "the Job checks the snapshot", true},
+    {"loading", "Loading", "the Job loads the snapshot", true},
+    {"following", "Following", "the Job applies the source's writes"},
+    {"caught-up", "CaughtUp", "set spec.import.step to Switch when you are ready to move clients"},
+    {"comparing", "Comparing", "the Job compares all keys while the writers go on"},
+    {"pausing", "Pausing", "the source's writes must stop; if this lasts, read the Job's log"},
+    {"clients-may-move", "ClientsMayMove",
+     "move all clients to this cluster now, and then set spec.import.step to Done"}};
+
+// Negative: the series is missing or has no usable value.
+double ImportFigure(std::string_view metrics, std::string_view series) {
+  const std::string start = fmt::format("kdb_import_{} ", series);
+  for (const std::string_view line : LinesOf(metrics)) {
+    if (!line.starts_with(start)) continue;
+    double value = 0;
+    const bool parsed = absl::SimpleAtod(std::string(line.substr(start.size())), &value);
+    return parsed && value < kLargestImportFigure ? value : -1;
+  }
+  return -1;
+}
+
+kube::Json InPhase(const char* phase, const std::string& message) {
+  return {{"phase", phase}, {"message", message}};
+}
+
+kube::Json ProgressIn(std::string_view metrics) {
+  for (const ImportPhase& phase : kImportPhases) {
+    if (ImportFigure(metrics, fmt::format("phase{{phase=\"{}\"}}", phase.label)) != 1) continue;
+    kube::Json progress = InPhase(phase.name, phase.message);
+    const auto add = [&](const char* field, double value) {
+      if (value >= 0) progress[field] = std::llround(value);
+    };
+    add("lagBytes", ImportFigure(metrics, "lag_bytes"));
+    add("lagSeconds", ImportFigure(metrics, "lag_seconds"));
+    add("secondsLeft", ImportFigure(metrics, "remaining_seconds"));
+    if (phase.has_percent) add("percent", 100 * ImportFigure(metrics, "progress_ratio"));
+    return progress;
+  }
+  return InPhase("Unknown", "the Job's pod does not report its progress: read its log");
+}
+
+kube::Json AskImporter(Scope& scope, const api::Import& spec, const kube::Json& pod) {
+  Memory& memory = scope.memory;
+  if (scope.now >= memory.next_import_look) {
+    const bool follows = spec.step == api::Import::Step::kFollow;
+    memory.import_progress = ProgressIn(scope.database.Metrics(AdminAddress(pod)).value_or(""));
+    memory.next_import_look = scope.now + (follows ? kBetweenImportLooks : kBetweenLooksInSwitch);
+  }
+  return memory.import_progress;
+}
+
+// The pod that told clients to move renews the source's pause, and no other can take over.
+bool PauseIsLost(const Scope& scope, const kube::Json& before) {
+  if (!kube::At<bool>(before, "/clientsMayMove", false)) return false;
+  const kube::Object pod =
+      scope.store.Get(kube::kPod, scope.cluster.ns, kube::TextAt(before, "/pod"));
+  return pod == nullptr || kube::IsDeleting(*pod) ||
+         kube::TextAt(*pod, "/status/phase") == "Failed" || AbsenceOfNode(scope, *pod).has_value();
+}
+
+// `before` is the last status of this import. `job` and `pod` may be null.
+kube::Json ProgressOfImport(Scope& scope, const api::Import& spec, const kube::Json& before,
+                            const kube::Object& job, const kube::Object& pod) {
+  const std::string phase = kube::TextAt(before, "/phase");
+  const JobState state = job == nullptr ? JobState() : StateOfJob(scope, *job);
+  // The pod succeeds a moment before its Job.
+  if (phase == "Switched" || state.phase == JobState::Phase::kSucceeded ||
+      !state.report.is_null()) {
+    return InPhase("Switched", "the import has ended, and spec.import may be removed");
+  }
+  if (PauseIsLost(scope, before)) {
+    if (phase == "Failed") return before;  // later pods only find that the cluster is not empty
+    return InPhase("Failed",
+                   "clients were told to move, but the source takes writes again, and nothing "
+                   "copies them: stop its writers now; " +
+                       (state.trouble.empty() ? "the Job's pod was deleted" : state.trouble));
+  }
+  if (pod != nullptr) return AskImporter(scope, spec, *pod);
+  if (state.phase == JobState::Phase::kFailed) {
+    const bool switches = spec.step == api::Import::Step::kSwitch;
+    return InPhase(
+        "Failed",
+        state.trouble + (switches ? "; before another try, set spec.import.step to Follow" : ""));
+  }
+  if (job == nullptr && spec.step == api::Import::Step::kDone) {
+    return InPhase("Skipped", "spec.import.step is Done, so no import starts");
+  }
+  if (scope.cluster.hibernate) return InPhase("Pending", "spec.hibernate is true");
+  return InPhase("Pending", state.trouble.empty() ? "waiting for the Job's pod" : state.trouble);
+}
+
+}  // namespace
+
+bool ImportsFrom(const kube::Json& job, const std::string& source) {
+  return !kube::IsDeleting(job) && kube::AnnotationOf(job, resources::kRequestAnnotation) == source;
+}
+
+kube::Object ImportingPod(const Scope& scope, const kube::Json& job) {
+  for (const kube::Object& pod : BackupObjects(scope, kube::kPod, "import")) {
+    if (kube::TextAt(*pod, "/metadata/ownerReferences/0/uid") == kube::UidOf(job) &&
+        !kube::IsDeleting(*pod) && ContainerRuns(*pod, resources::kBackupContainer)) {
+      return pod;
+    }
+  }
+  return nullptr;
+}
+
+Outcome ReadImport(Scope& scope) {
+  const api::Cluster& cluster = scope.cluster;
+  if (!cluster.live_import) return Done();
+  const api::Import& spec = *cluster.live_import;
+  kube::Json before = kube::PartAt(cluster.status, "/import");
+  if (kube::TextAt(before, "/from") != spec.from) before = nullptr;
+  kube::Object job = scope.store.Get(kube::kJob, cluster.ns, resources::ImportName(cluster));
+  if (job != nullptr && !ImportsFrom(*job, spec.from)) job = nullptr;
+  const kube::Object pod = job == nullptr ? nullptr : ImportingPod(scope, *job);
+  if (pod == nullptr) scope.memory.next_import_look = {};
+
+  kube::Json status = ProgressOfImport(scope, spec, before, job, pod);
+  const std::string phase = kube::TextAt(status, "/phase");
+  status["from"] = spec.from;
+  if (pod != nullptr) status["pod"] = kube::NameOf(*pod);
+  const bool released = kube::At<bool>(before, "/clientsMayMove", false);
+  if (released) status["pod"] = kube::TextAt(before, "/pod");
+  if (released || phase == "ClientsMayMove" || phase == "Switched") status["clientsMayMove"] = true;
+  scope.import_status = std::move(status);
+  return pod == nullptr ? Done() : Deferred("Importing", "the phase is " + phase);
+}
+
+}  // namespace kdb::tasks
