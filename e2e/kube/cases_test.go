@@ -56,6 +56,7 @@ var cases = []struct {
 	{"certificates", renewAndRotate},           // and the operator is killed in the rotation
 	{"users", declareUsers},                    // with a KDBUser and an ACL file
 	{"backup", backUpAndRestore},               // by the manual
+	{"import", importFromRedis},                // by the manual; the Job's pod is killed
 	{"lastwrite", archiveLastWrite},            // before hibernation, and before an uninstall
 	{"majority", loseMajorityAndRestore},       // with and without the other group's newer writes
 	{"rescue", rescueFromLostClaims},           // two of three, by the manual; the survivor is away for a while

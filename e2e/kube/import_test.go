@@ -1,0 +1,111 @@
+package kube
+
+import (
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+)
+
+const (
+	redisImage    = "kdb-e2e/redis:debian"
+	redisPassword = "old $(secret) p@ss"
+	importedKeys  = 5000
+)
+
+// The container `writer` counts until it finds /tmp/move. It gives up a write that the pause holds.
+const redisObjects = `
+apiVersion: v1
+kind: Service
+metadata: {name: redis}
+spec: {selector: {app: redis}, ports: [{port: 6379}]}
+---
+apiVersion: v1
+kind: Pod
+metadata: {name: redis, labels: {app: redis}}
+spec:
+  restartPolicy: Never
+  terminationGracePeriodSeconds: 1
+  securityContext: {runAsNonRoot: true, runAsUser: 65532, seccompProfile: {type: RuntimeDefault}}
+  containers:
+    - &redis
+      name: redis
+      image: ` + redisImage + `
+      imagePullPolicy: Never
+      command: [redis-server, --dir, /tmp, --requirepass, $(REDISCLI_AUTH), --enable-debug-command, local]
+      env: [{name: REDISCLI_AUTH, valueFrom: {secretKeyRef: {name: redis, key: password}}}]
+      resources: {requests: {cpu: 25m}}
+      readinessProbe: {tcpSocket: {port: 6379}, periodSeconds: 2}
+      securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
+    - <<: *redis
+      name: writer
+      command: [sh, -c, "until [ -e /tmp/move ]; do timeout 5 redis-cli incr counter; sleep 0.3; done; echo moved; sleep 1h"]
+`
+
+// importFromRedis follows the manual while a client writes to the source. The Job's pod is killed once.
+func importFromRedis(e *env) {
+	e.installChart("--set=proxy.service.type=NodePort,shards.count=2,shards.replicas=1,meta.replicas=1,proxy.replicas=1")
+	e.startRedis()
+	e.askRedis("debug", "populate", fmt.Sprint(importedKeys))
+	e.askRedis("expire", "key:1", "3600")
+	e.awaitReady("my", recovery)
+
+	page := e.read("kubernetes-import.md", "=1h", "="+recovery.String())
+	page.follow("Follow", 0)
+	if _, err := strconv.Atoi(e.kubectl("get", "kdb", "my", "--output=jsonpath={.status.import.lagBytes}")); err != nil {
+		e.Errorf("the status has no lag: %v", err)
+	}
+	_, err := page.try(`kubectl patch kdb my --dry-run=server --type=merge --patch='{"spec": {"import": {"step": "Done"}}}'`)
+	if err == nil || !strings.Contains(err.Error(), "clients may not move yet") {
+		e.Fatalf("Done before the switch: %v", err)
+	}
+	e.Log(e.kubectl("logs", "job/my-import"))
+	for _, pod := range e.pods("job-name=my-import") {
+		pod := pod
+		if err := e.cluster.Kill(e.ctx, &pod); err != nil {
+			e.Fatal(err)
+		}
+	}
+
+	page.follow("Switch", 0)
+	e.kubectl("exec", "redis", "--container=writer", "--", "touch", "/tmp/move")
+	e.until(recovery, "the writer has left the source", func() string {
+		if last := e.kubectl("logs", "redis", "--container=writer", "--tail=1"); last != "moved\n" {
+			return "it says " + last
+		}
+		return ""
+	})
+	page.follow("Confirm", 0)
+	e.Log(e.kubectl("logs", "job/my-import"))
+	e.Log(e.kubectl("get", "events", "--field-selector=involvedObject.kind=KDBCluster"))
+
+	client := e.connectTo(0)
+	counter, size, ttl := client.Get(e.ctx, "counter"), client.DBSize(e.ctx), client.TTL(e.ctx, "key:1")
+	if want := e.askRedis("get", "counter"); counter.Val() != want || size.Val() != importedKeys+1 || ttl.Val() <= 0 {
+		e.Errorf("the source has counted to %s; the cluster has %s, %s, %s", want, counter, size, ttl)
+	}
+	e.Log(e.kubectl("exec", "my-meta-0", "--", "kdb-backup", "compare", "--from=redis:6379", "--from-password="+redisPassword,
+		"--to=my-proxy:6379", "--to-password="+e.password()))
+	e.upgradeChart("--reuse-values", "--set=import.from=")
+	e.kubectl("wait", "job/my-import", "--for=delete", "--timeout=2m")
+}
+
+// startRedis runs Debian's Redis, so that it needs no other image than the one that `make image` starts from.
+func (e *env) startRedis() {
+	e.Helper()
+	base := os.Getenv("BASE")
+	if base == "" {
+		base = "debian:bookworm-slim"
+	}
+	e.feed("FROM "+base+"\nRUN apt-get update && apt-get install -y --no-install-recommends redis-server\n",
+		"docker", "build", "--tag", redisImage, "-")
+	e.run("kind", "load", "docker-image", redisImage, "--name", e.cluster.Name)
+	e.kubectl("create", "secret", "generic", "redis", "--from-literal=password="+redisPassword)
+	e.feed(redisObjects, "kubectl", "--namespace="+e.namespace, "apply", "-f", "-")
+	e.kubectl("wait", "pod/redis", "--for=condition=Ready", "--timeout="+recovery.String())
+}
+
+func (e *env) askRedis(command ...string) string {
+	e.Helper()
+	return strings.TrimSpace(e.kubectl(append([]string{"exec", "redis", "--container=redis", "--", "redis-cli", "-e"}, command...)...))
+}
