@@ -29,12 +29,9 @@ class RangeDeletes final : public rocksdb::EventListener {
   // From now on MayExist is true.
   void AssumeSome() { Note("unknown", true); }
 
-  // Looks into the tables that are there.
-  rocksdb::Status Load(rocksdb::DB& db) {
-    rocksdb::TablePropertiesCollection tables;
-    rocksdb::Status status = db.GetPropertiesOfAllTables(&tables);
+  // Takes the tables that exist when the database is opened.
+  void Load(const rocksdb::TablePropertiesCollection& tables) {
     for (const auto& [path, properties] : tables) Note(path, properties->num_range_deletions > 0);
-    return status;
   }
 
   void OnTableFileCreated(const rocksdb::TableFileCreationInfo& info) override {

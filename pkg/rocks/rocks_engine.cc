@@ -27,6 +27,8 @@
 #include "pkg/rocks/reclaim.h"
 #include "pkg/rocks/rocks_options.h"
 #include "pkg/rocks/rocks_readers.h"
+#include "pkg/rocks/size_book.h"
+#include "pkg/rocks/table_sizes.h"
 #include "pkg/storage/failed_iterator.h"
 
 namespace kdb::rocks {
@@ -45,16 +47,22 @@ class Batch final : public storage::WriteBatch {
  public:
   void Put(std::string_view key, std::string_view value) override {
     Note(batch_.Put(ToSlice(key), ToSlice(value)));
+    AddSize(sizes_, storage::PartitionOfRecord(key), key.size() + value.size());
   }
   void Delete(std::string_view key) override { Note(batch_.Delete(ToSlice(key))); }
   void DeleteRange(std::string_view begin, std::string_view end) override {
     if (begin >= end) return;
     Note(batch_.DeleteRange(ToSlice(begin), ToSlice(end)));
     ++range_deletes_;
+    const storage::PartitionSet emptied = storage::PartitionsWithin(begin, end);
+    std::erase_if(sizes_, [&](const SizeRow& row) { return emptied[row.partition]; });
+    emptied_ |= emptied;
   }
   void Clear() override {
     batch_.Clear();
     range_deletes_ = 0;
+    sizes_.clear();
+    emptied_.reset();
     status_ = rocksdb::Status::OK();
   }
   size_t bytes() const override { return batch_.GetDataSize(); }
@@ -62,6 +70,8 @@ class Batch final : public storage::WriteBatch {
 
   rocksdb::WriteBatch& batch() { return batch_; }
   size_t range_deletes() const { return range_deletes_; }
+  const SizeRows& sizes() const { return sizes_; }
+  const storage::PartitionSet& emptied() const { return emptied_; }
   const rocksdb::Status& status() const { return status_; }
 
  private:
@@ -71,6 +81,8 @@ class Batch final : public storage::WriteBatch {
 
   rocksdb::WriteBatch batch_;
   size_t range_deletes_ = 0;
+  SizeRows sizes_;
+  storage::PartitionSet emptied_;
   rocksdb::Status status_;  // the first error: a record of 4 GiB or more
 };
 
@@ -149,13 +161,14 @@ class RocksEngine final : public storage::Engine {
     options.listeners.push_back(flushes_);
     options.listeners.push_back(range_deletes_);
     options.listeners.push_back(metrics_);
+    options.listeners.push_back(sizes_);
     const int usual_files =
         std::exchange(options.level0_file_num_compaction_trigger, Level0Policy::kMostFiles);
     rocksdb::DB* db = nullptr;
     rocksdb::Status status = rocksdb::DB::Open(options, dir_, &db);
     db_.reset(db);
     if (status.ok()) flusher_.emplace(*db, flushes_, /*patient=*/patience_ != nullptr);
-    if (status.ok()) status = LoadRangeDeletes();
+    if (status.ok()) status = LoadTables();
     if (status.ok()) level0_.emplace(*db, usual_files, [this] { return IsShortOfRoom(fs_, dir_); });
     if (status.ok()) metrics_->Refresh(*db);
     return FromRocks(status);
@@ -207,6 +220,7 @@ class RocksEngine final : public storage::Engine {
     KDB_RETURN_IF_ERROR(CheckAlive());
     if (status.IsIncomplete()) return absl::ResourceExhaustedError(status.ToString());
     if (!status.ok()) return FromRocks(status);
+    sizes_->NoteWrite(db_->GetLatestSequenceNumber(), changes.emptied(), changes.sizes());
     range_deletes_written_ += changes.range_deletes();
     if (UnflushedRangeDeletes() >= kMaxUnflushedRangeDeletes) StartFlush();
     return absl::OkStatus();
@@ -251,6 +265,9 @@ class RocksEngine final : public storage::Engine {
            Property(rocksdb::DB::Properties::kLiveBlobFileSize) +
            Property(rocksdb::DB::Properties::kCurSizeAllMemTables);
   }
+  absl::StatusOr<storage::PartitionSizes> ApproximateSizes() const override {
+    return sizes_->Sizes(*db_);
+  }
   uint64_t UnflushedRangeDeletes() const override {
     return range_deletes_written_ - range_deletes_flushed_;
   }
@@ -262,9 +279,12 @@ class RocksEngine final : public storage::Engine {
  private:
   bool is_damaged() const { return !options_.paranoid_checks; }  // see OpenDamagedEngine
 
-  // The table that has some may be one that cannot be read.
-  rocksdb::Status LoadRangeDeletes() {
-    rocksdb::Status loaded = range_deletes_->Load(*db_);
+  // A table that cannot be read may have range deletions.
+  rocksdb::Status LoadTables() {
+    rocksdb::TablePropertiesCollection tables;
+    rocksdb::Status loaded = db_->GetPropertiesOfAllTables(&tables);
+    range_deletes_->Load(tables);
+    sizes_->Load(tables);
     if (loaded.ok() || !is_damaged()) return loaded;
     range_deletes_->AssumeSome();
     return rocksdb::Status::OK();
@@ -328,6 +348,7 @@ class RocksEngine final : public storage::Engine {
   const std::shared_ptr<EngineMetrics> metrics_;
   const std::shared_ptr<FlushTracker> flushes_ = std::make_shared<FlushTracker>();
   const std::shared_ptr<RangeDeletes> range_deletes_ = std::make_shared<RangeDeletes>();
+  const std::shared_ptr<SizeBook> sizes_ = std::make_shared<SizeBook>();
   rocksdb::WriteOptions write_options_;
   BlobGarbage blob_garbage_;
   std::atomic<bool> stopping_ = false;
@@ -359,6 +380,7 @@ absl::StatusOr<std::unique_ptr<storage::Engine>> OpenRocksEngine(
     rocksdb::Options options, std::shared_ptr<Patience> patience, obs::Registry* metrics) {
   KDB_RETURN_IF_ERROR(CreateDirs(fs, dir));
   options.table_properties_collector_factories.push_back(std::make_shared<ReclaimFactory>(fs, dir));
+  options.table_properties_collector_factories.push_back(NewTableSizesFactory());
   auto engine = std::make_unique<RocksEngine>(fs, dir, std::move(env), std::move(options),
                                               std::move(patience), metrics);
   absl::Status status = CutTornManifest(fs, dir);

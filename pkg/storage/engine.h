@@ -15,6 +15,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "pkg/storage/partition_sizes.h"
 
 namespace kdb::storage {
 
@@ -108,6 +109,9 @@ class Engine : public Reader {
   // A copy that this or another engine of its kind made.
   virtual absl::StatusOr<std::unique_ptr<Copy>> OpenCopy(const std::string& dir) const = 0;
   virtual uint64_t ApproximateBytes() const = 0;
+  // The same by partition. Replaced and deleted records may count until they are compacted, unless
+  // their whole partition was deleted. Engines on disks answer without a scan.
+  virtual absl::StatusOr<PartitionSizes> ApproximateSizes() const { return SizesByScan(*this); }
   // Range deletions written and not yet flushed. The engine keeps them few, where they are dear
   // (design 2): Write starts a flush.
   virtual uint64_t UnflushedRangeDeletes() const = 0;

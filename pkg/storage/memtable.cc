@@ -18,7 +18,7 @@ constexpr size_t kPutAtOnce = 1024;  // of records into the order
 constexpr size_t kFetchAtOnce = 32;  // of records, which lie all over the table's memory
 
 // The memory of values of these sizes is used again. Most are pages of collections, which every
-// command rewrites. Shorter values would not pay for the look at the change that they replace.
+// command rewrites. Shorter values would not pay for the bookkeeping.
 constexpr size_t kShortestReused = 128;
 constexpr size_t kLongestReused = 2 << 10;
 constexpr size_t kSizeClassBytes = 32;
@@ -91,6 +91,9 @@ void Memtable::Add(uint64_t moment, const HashedKey& hashed, std::string_view va
   Record* record = records_.Find(key, hashed.hash);
   const Change* older =
       record == nullptr ? nullptr : record->newest.load(std::memory_order_relaxed);
+  const bool replaces = older != nullptr && !older->deleted;
+  sizes_.Replace(key, deleted ? 0 : key.size() + value.size(),
+                 replaces ? key.size() + older->value.size() : 0, replaces ? older->moment : 0);
   size_t bytes = 0;
   char* memory = static_cast<char*>(AllocateChange(value.size(), &bytes));
   value.copy(memory + sizeof(Change), value.size());

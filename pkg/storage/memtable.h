@@ -15,6 +15,7 @@
 #include "absl/container/btree_set.h"
 #include "absl/functional/function_ref.h"
 #include "pkg/base/mutex.h"
+#include "pkg/storage/buffered_sizes.h"
 #include "pkg/storage/deleted_ranges.h"
 #include "pkg/storage/engine.h"
 #include "pkg/storage/huge_pages.h"
@@ -91,6 +92,8 @@ class Memtable {
   size_t bytes() const { return bytes_.load(std::memory_order_relaxed); }
   // For who adds.
   size_t keys() const { return records_.size(); }
+  // Put and Delete keep them. The caller adds its range deletions.
+  BufferedSizes& sizes() { return sizes_; }
 
  private:
   // Its key follows it in memory, so that who finds it reads as few cache lines as can be.
@@ -144,6 +147,7 @@ class Memtable {
   mutable std::atomic<size_t> pins_ = 0;
   KeyIndex<Record> records_;
   std::atomic<size_t> bytes_ = 0;
+  BufferedSizes sizes_;
 };
 
 }  // namespace kdb::storage

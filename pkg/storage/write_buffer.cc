@@ -283,6 +283,13 @@ class BufferedEngine final : public Engine {
     const uint64_t waiting = view->written ? 0 : view->older.table->bytes();
     return engine_->ApproximateBytes() + view->younger.table->bytes() + waiting;
   }
+  absl::StatusOr<PartitionSizes> ApproximateSizes() const override {
+    const std::shared_ptr<const View> view = Present();
+    KDB_ASSIGN_OR_RETURN(PartitionSizes sizes, engine_->ApproximateSizes());
+    if (!view->written) view->older.table->sizes().AddTo(sizes);
+    view->younger.table->sizes().AddTo(sizes);
+    return sizes;
+  }
   uint64_t UnflushedRangeDeletes() const override {
     const std::shared_ptr<const View> view = Present();
     const uint64_t waiting = view->written ? 0 : view->older.range_count();
@@ -434,6 +441,7 @@ class BufferedEngine final : public Engine {
       if (keys.end() - key > kKeysAhead) table.PrefetchChange(key[kKeysAhead]);
       if (change.kind == Batch::Kind::kDeleteRange) {
         ranges->Add(change.key, change.value, ++moment);
+        table.sizes().DeleteRange(change.key, change.value, moment);
       } else if (change.kind == Batch::Kind::kDelete) {
         table.Delete(moment, *key);
       } else {
