@@ -95,6 +95,7 @@ IMPURE = re.compile(r"(atomic|chrono|condition_variable|ctime|filesystem|fstream
 # Replicas would differ if it could read a setting, a clock or the environment.
 EXECUTING_FOLDERS = ("pkg/acl", "pkg/exec", "pkg/kv", "pkg/rdb", "pkg/redis", "pkg/resp", "pkg/script", "pkg/shard", "pkg/wire")
 AROUND_EXECUTION = ("pkg/kv/apply.cc", "pkg/kv/apply_metrics.cc", "pkg/kv/log_clock.cc", "pkg/kv/lookup_journal.cc",
+                    "pkg/kv/load/holdings.cc", "pkg/kv/load/load_meter.cc",
                     "pkg/kv/prefetch/dry_run.cc", "pkg/kv/prefetch/prefetcher.cc",
                     "pkg/kv/quick.cc", "pkg/kv/read.cc", "pkg/kv/shard_state.cc")
 LOCAL_HEADERS = ("pkg/kv/local_settings.h", "pkg/base/clock.h", "pkg/config/", "pkg/env/", "pkg/obs/")

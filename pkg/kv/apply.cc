@@ -185,8 +185,8 @@ absl::StatusOr<Payload> ShardState::ApplyEntry(const raftnode::CommittedEntry& c
   const auto on_due = [&](std::span<const exec::DueKey> keys) {
     if (!keys.empty() && DiskIsSlow()) prefetch_(EntryThatReads(keys, entry));
   };
-  EntryExecutor executor(
-      {rules_, group_, *state_, overlay_, scripts_, outbox_, apply_counts_, carried_, on_due});
+  EntryExecutor executor({rules_, group_, *state_, overlay_, scripts_, outbox_, apply_counts_,
+                          carried_, on_due, local_.load});
   KDB_ASSIGN_OR_RETURN(Payload result, executor.Execute(decoded ? &*decoded : nullptr));
   staged_steps_ += executor.steps();
   // Checks and verdicts have a result only if they are malformed.

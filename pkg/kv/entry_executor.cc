@@ -189,6 +189,7 @@ absl::Status EntryExecutor::RunOps(const wire::Batch& batch, exec::Environment& 
                    .may_step = batch.header.may_step,
                    .ledger = &state_.ledger,
                    .session = batch.header.session});
+  runner.MeasureWith(parts_.load);
   if (batch.header.may_borrow) runner.AllowBorrowing();
   const size_t limit = parts_.rules.max_batch_reply_bytes;
   bool began = false;  // the first op that could be deferred always runs

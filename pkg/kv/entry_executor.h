@@ -72,6 +72,7 @@ class EntryExecutor {
     ApplyCounts& counts;
     CarriedMeter& carried;
     exec::OnDueKeys on_due;
+    LoadMeter* load = nullptr;
   };
   explicit EntryExecutor(const Parts& parts);
 

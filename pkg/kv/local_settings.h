@@ -9,6 +9,8 @@
 
 namespace kdb::kv {
 
+class LoadMeter;
+
 // The newest apply level that this release knows (design 4).
 inline constexpr uint32_t kApplyLevel = kClockLevel;
 
@@ -20,6 +22,8 @@ struct LocalSettings {
   uint32_t known_apply_level = kApplyLevel;
   // Memory for the keys that change while their slots move.
   size_t max_dirty_bytes = 16 << 20;
+  // Times a sample of the ops, unless it is null. It outlives the state.
+  LoadMeter* load = nullptr;
 };
 
 }  // namespace kdb::kv

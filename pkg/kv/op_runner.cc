@@ -106,7 +106,9 @@ absl::Status OpRunner::Run(const wire::Op& op, size_t room, wire::BatchReplyBuil
   if (op.resume && !holds_batch_) SetRefused(op, false);
   std::optional<exec::UsedKeys> used;
   if (op.reports_keys) env_.used_keys = &used.emplace();
+  timer_.Start();
   const absl::Status judged = Judge(op, room);
+  timer_.Stop(op);
   env_.used_keys = nullptr;
   KDB_RETURN_IF_ERROR(judged);
   const std::string report = used ? used->Report() : std::string();

@@ -12,6 +12,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "pkg/exec/executor.h"
+#include "pkg/kv/load/op_timer.h"
 #include "pkg/kv/loans/ledger.h"
 #include "pkg/kv/ownership.h"
 #include "pkg/kv/slots.h"
@@ -61,6 +62,8 @@ class OpRunner {
   void AllowBorrowing() { may_borrow_ = true; }
   // For a read batch: scripts that may write are tried, by the rules of the group's apply level.
   void AllowTries(uint32_t level) { try_level_ = level; }
+  // `meter` may be null.
+  void MeasureWith(LoadMeter* meter) { timer_ = OpTimer(meter); }
   // Says why the last command of the last op stopped.
   const exec::Stop& stop() const { return stop_; }
 
@@ -143,6 +146,7 @@ class OpRunner {
   std::string reply_;
   exec::Stop stop_;
   wire::Result result_;
+  OpTimer timer_;
 };
 
 }  // namespace kdb::kv

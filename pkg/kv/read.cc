@@ -49,6 +49,7 @@ class BatchRead {
     absl::FunctionRef<exec::Environment()> new_env;
     int64_t max_steps;      // later ops are left for another batch
     int64_t& not_after_ms;  // gets the deadline of the running op
+    LoadMeter* load;
   };
   explicit BatchRead(const Parts& parts) : parts_(parts) {}
 
@@ -75,6 +76,7 @@ class BatchRead {
     exec::Environment env = parts_.new_env();
     env.usage.random_draws = draws_;
     OpRunner runner(*parts_.view.ownership, env, counts_);
+    runner.MeasureWith(parts_.load);
     if (header.may_borrow) runner.AllowBorrowing();
     const uint32_t level = parts_.view.level;
     if (level >= kPriceLevel && !parts_.options.no_room) runner.AllowTries(level);
@@ -211,7 +213,7 @@ absl::StatusOr<ReadResult> ShardState::ReadView(std::string_view bytes, uint64_t
             .is_late = absl::FunctionRef<bool()>(is_late)};
   };
   BatchRead read({group_.gid, *batch, view, options, reader, new_env, rules_.batch_budget_steps,
-                  not_after_ms});
+                  not_after_ms, local_.load});
   wire::BatchReplyBuilder results;
   results.Start(0, id, now);
   KDB_ASSIGN_OR_RETURN(const bool fits, read.Run(results));

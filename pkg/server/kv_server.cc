@@ -148,8 +148,10 @@ absl::StatusOr<std::unique_ptr<member::Replica>> KvServer::StartReplica(
   const raft::NodeId id = identity.self()->id();
   raftnode::Options own = raft;
   own.flush_log_bytes -= own.flush_log_bytes / 8 * (id % 3);  // not all members at the same time
+  kv::ShardOptions shard = options_.shard;
+  shard.local.load = &load_;
   auto replica = KvReplica::Start({.raft = own,
-                                   .shard = options_.shard,
+                                   .shard = shard,
                                    .lookups = {},
                                    .expiry = {},
                                    .hash_check = options_.hash_check,
@@ -228,10 +230,25 @@ void KvServer::FollowCatalog() {
   mover_.SetCatalog(catalog);
 }
 
+// Moves and rescues need the report, so it goes out even without weights.
+void KvServer::Weigh(const kv::ShardState& state, metapb::ReportRequest& report) {
+  const absl::StatusOr<kv::Holdings> holdings = kv::HoldingsOf(state);
+  const bool failed_before = std::exchange(weighing_fails_, !holdings.ok());
+  if (holdings.ok()) return weigher_.Fill(*holdings, report);
+  if (!failed_before)
+    env().logger->warn("cannot measure the slots: {}", holdings.status().ToString());
+}
+
 void KvServer::Report() {
   std::shared_ptr<member::GroupMember> member = host().Use();
-  if (member == nullptr || !ReplicaOf(*member).leads()) return;
+  if (member == nullptr) return weigher_.StopLeading();
   KvReplica& replica = ReplicaOf(*member);
+  if (!replica.leads()) {
+    // The first call after an upgrade reads from the disk, and should not delay a leader's report.
+    const absl::Status sized = replica.state().engine().ApproximateSizes().status();
+    if (!sized.ok()) env().logger->debug("cannot measure the slots: {}", sized.ToString());
+    return weigher_.StopLeading();
+  }
   const raft::RaftStatus raft = replica.RaftStatus();
   if (raft.commit < raft.term_start) return;  // it does not know yet who the members are
   metapb::ReportRequest report;
@@ -242,6 +259,7 @@ void KvServer::Report() {
   report.set_applied(raft.applied);
   replica.FillReport(report);
   mover_.FillReport(report);
+  Weigh(replica.state(), report);
   report.set_bytes(member->EngineBytes());
   const raftnode::Membership membership = replica.group().membership();
   report.set_members_index(membership.index);

@@ -21,6 +21,7 @@
 #include "pkg/server/copies/copies_service.h"
 #include "pkg/server/kv_replica.h"
 #include "pkg/server/moves/mover_thread.h"
+#include "pkg/server/weights/weigher.h"
 
 namespace kdb::server {
 
@@ -66,6 +67,7 @@ class KvServer final : public member::MemberServer {
   void OnCatalog(const catalog::Catalog& catalog);
   void FollowCatalog();
   void Report();
+  void Weigh(const kv::ShardState& state, metapb::ReportRequest& report);
 
   const KvOptions options_;
   CatalogCache catalog_;
@@ -76,6 +78,9 @@ class KvServer final : public member::MemberServer {
   std::vector<std::unique_ptr<Executor>> readers_;
   std::vector<std::unique_ptr<Executor>> prefetch_threads_;
   storage::DiskGauge disk_gauge_{env().clock};
+  kv::LoadMeter load_{env().clock};
+  Weigher weigher_{env().clock, load_, env().metrics};  // these two are used on reporter_
+  bool weighing_fails_ = false;
   const std::unique_ptr<Executor> buffer_writer_ = NewThreadExecutor("write-buffer");
 
   std::unique_ptr<rpc::MetaClient> meta_;

@@ -286,6 +286,7 @@ absl::Status RunExecutor::RunOps(wire::Batch& batch, wire::BatchReplyBuilder& re
   ResultCounts counts = {};
   OpRunner runner(slots_.ownership(), env, counts,
                   {.slots = &slots_, .max_written_bytes = wire::kMaxRunBytes, .refused = &refused});
+  runner.MeasureWith(parts_.load);
   runner.AllowBorrowing();
   results.Start(0, 0, now_ms_);
   for (size_t i = 0; i < batch.ops.size(); ++i) {

@@ -1,0 +1,30 @@
+#include "pkg/kv/load/holdings.h"
+
+#include <gtest/gtest.h>
+
+#include "pkg/kv/replica_fixture_test.h"
+
+namespace kdb::kv {
+namespace {
+
+TEST(HoldingsTest, SplitsASlotBetweenItsTwoDatabases) {
+  std::string key = "0";
+  for (int i = 1; shard::SlotOf(key) != 128; ++i) key = std::to_string(i);
+  const std::string set = "SET " + key + " " + std::string(1000, 'v');
+  LogBuilder log;
+  log.Own({128});
+  log.RaiseLevel();
+  const uint64_t session = log.Add(EntryKind::kOpenSession);
+  log.Batch({session, 1, 0}, {CommandOp(set), CommandOp("MSET a 1 b 2", 2)});
+  Replica replica;
+  replica.CatchUp(log.log());
+  const Holdings holdings = HoldingsOf(replica.state()).value();
+  EXPECT_EQ(holdings.owned.count(), 1U);
+  EXPECT_EQ(holdings.keys[128], 1U);
+  EXPECT_EQ(holdings.keys[storage::PartitionAt(128, 2)], 2U);
+  EXPECT_NEAR(holdings.bytes[128], 1050, 50);
+  EXPECT_NEAR(holdings.bytes[storage::PartitionAt(128, 2)], 50, 40);
+}
+
+}  // namespace
+}  // namespace kdb::kv
