@@ -1,5 +1,5 @@
 # The folders below pkg/ in dependency order; see the layering table in scripts/layering.py.
-foreach(folder base env obs config raft wal datadir raftnode storage hashcheck snapshot rocks shard rescue wire resp rdb redis acl script exec kv tls client net pubsub http2 rpc member meta server routing rounds blocking proxy ctl migrate backup testing)
+foreach(folder base env obs config raft wal datadir raftnode storage hashcheck snapshot rocks shard balance rescue wire resp rdb redis acl script exec kv tls client net pubsub http2 rpc member meta server routing rounds blocking proxy ctl migrate backup testing)
   add_subdirectory(${folder})
 endforeach()
 

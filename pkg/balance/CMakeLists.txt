@@ -1,0 +1,1 @@
+kdb_package(balance DEPS kdb_shard)
