@@ -1,5 +1,7 @@
 // kdb-meta: one replica of the meta group, which keeps the catalog.
 
+#include <chrono>
+
 #include "cmd/process/storage/fit_to_disk.h"
 #include "cmd/process/storage/storage_server.h"
 #include "pkg/meta/meta_server.h"
@@ -20,6 +22,12 @@ int main(int argc, char** argv) {
            [&](kdb::config::Settings& settings) {
              settings.Add("proxy-admin", &options.proxy_admin,
                           "Accept SHARDGROUP JOIN, LEAVE and MOVE from proxies");
+             settings.AddDuration("balance-after", &options.reconciler.balance.after,
+                                  "How long a group is overloaded before the balancer acts",
+                                  std::chrono::seconds(1), std::chrono::hours(24));
+             settings.AddDuration("balance-rest", &options.reconciler.balance.rest,
+                                  "How long the balancer leaves a slot alone after a move",
+                                  std::chrono::seconds(1), std::chrono::hours(30 * 24));
            },
        .start =
            [&](const auto& env) {

@@ -1,1 +1,1 @@
-kdb_package(meta PRECOMPILED network DEPS kdb_acl kdb_hashcheck kdb_member kdb_obs kdb_env kdb_meta_log_proto kdb_recovery_proto kdb_rescue_proto TEST_DEPS kdb_testing kdb_testing_engine)
+kdb_package(meta PRECOMPILED network DEPS kdb_acl kdb_balance kdb_hashcheck kdb_member kdb_obs kdb_env kdb_meta_log_proto kdb_recovery_proto kdb_rescue_proto TEST_DEPS kdb_testing kdb_testing_engine)

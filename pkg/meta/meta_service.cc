@@ -104,9 +104,25 @@ grpc::ServerUnaryReactor* MetaService::Move(grpc::CallbackServerContext* context
 
 grpc::ServerUnaryReactor* MetaService::SetGroups(grpc::CallbackServerContext* context,
                                                  const metapb::SetGroupsRequest* request,
-                                                 metapb::SetGroupsReply*) {
+                                                 metapb::SetGroupsReply* reply) {
+  return RunOn(parts_.long_calls, context, [this, request, reply](SteadyTime deadline) {
+    return parts_.operations.SetGroups(*request, deadline, reply);
+  });
+}
+
+grpc::ServerUnaryReactor* MetaService::PlanGroups(grpc::CallbackServerContext* context,
+                                                  const metapb::SetGroupsRequest* request,
+                                                  metapb::Plan* reply) {
+  return RunOn(parts_.long_calls, context, [this, request, reply](SteadyTime deadline) {
+    return parts_.operations.PlanGroups(*request, deadline, reply);
+  });
+}
+
+grpc::ServerUnaryReactor* MetaService::SetBalance(grpc::CallbackServerContext* context,
+                                                  const metapb::SetBalanceRequest* request,
+                                                  metapb::SetBalanceReply*) {
   return RunOn(parts_.long_calls, context, [this, request](SteadyTime deadline) {
-    return parts_.operations.SetGroups(*request, deadline);
+    return parts_.operations.SetBalance(*request, deadline);
   });
 }
 

@@ -51,6 +51,12 @@ class MetaService final : public metapb::Meta::CallbackService {
   grpc::ServerUnaryReactor* SetGroups(grpc::CallbackServerContext* context,
                                       const metapb::SetGroupsRequest* request,
                                       metapb::SetGroupsReply* reply) override;
+  grpc::ServerUnaryReactor* PlanGroups(grpc::CallbackServerContext* context,
+                                       const metapb::SetGroupsRequest* request,
+                                       metapb::Plan* reply) override;
+  grpc::ServerUnaryReactor* SetBalance(grpc::CallbackServerContext* context,
+                                       const metapb::SetBalanceRequest* request,
+                                       metapb::SetBalanceReply* reply) override;
   grpc::ServerUnaryReactor* CancelMoves(grpc::CallbackServerContext* context,
                                         const metapb::CancelMovesRequest* request,
                                         metapb::CancelMovesReply* reply) override;

@@ -8,6 +8,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "pkg/meta/balance/spread.h"
 #include "pkg/meta/catalog_log.h"
 #include "pkg/meta/reconciler.h"
 #include "pkg/rpc/admin_calls.h"
@@ -35,7 +36,6 @@ class Operations {
   absl::Status Join(const metapb::JoinRequest& request, SteadyTime deadline);
   absl::Status Leave(const metapb::LeaveRequest& request, SteadyTime deadline);
   absl::Status Move(const metapb::MoveRequest& request, SteadyTime deadline);
-  absl::Status SetGroups(const metapb::SetGroupsRequest& request, SteadyTime deadline);
   absl::Status CancelMoves(const metapb::CancelMovesRequest& request, SteadyTime deadline,
                            metapb::CancelMovesReply* reply);
   absl::Status ListMoves(const metapb::ListMovesRequest& request, SteadyTime deadline,
@@ -54,6 +54,12 @@ class Operations {
                              memberpb::ChangeMembersReply* reply);
   absl::Status ListMembers(const memberpb::ListMembersRequest& request, SteadyTime deadline,
                            memberpb::ListMembersReply* reply);
+  // These three are in balance/operations_balance.cc.
+  absl::Status SetGroups(const metapb::SetGroupsRequest& request, SteadyTime deadline,
+                         metapb::SetGroupsReply* reply = nullptr);
+  absl::Status PlanGroups(const metapb::SetGroupsRequest& request, SteadyTime deadline,
+                          metapb::Plan* reply);
+  absl::Status SetBalance(const metapb::SetBalanceRequest& request, SteadyTime deadline);
   // These two are in operations_users.cc.
   absl::Status ListUsers(const metapb::ListUsersRequest& request, SteadyTime deadline,
                          metapb::UsersReply* reply);
@@ -89,6 +95,8 @@ class Operations {
   // Waits while this server leads; a time-out says what troubles the group.
   absl::Status WaitForGroup(uint64_t gid, SteadyTime deadline, const char* what,
                             absl::FunctionRef<bool(const metalog::State&)> condition);
+  // Checks the list, waits a moment for new reports, and plans.
+  absl::StatusOr<Spread> Weigh(const metapb::SetGroupsRequest& request, SteadyTime deadline);
 
   // These are in operations_moves.cc.
   // Says why meta cannot move slots yet: FAILED_PRECONDITION if a member runs an older release.

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <optional>
 #include <vector>
 
 #include "pkg/base/status.h"
@@ -34,6 +35,12 @@ Reconciler::Reconciler(const ReconcilerOptions& options, CatalogLog& log, StateH
                               "Moves of slots that have not ended; 0 unless this server leads")),
       slots_left_(metrics.AddGauge("kdb_meta_move_slots_left",
                                    "Slots that have yet to move; 0 unless this server leads")),
+      balance_moves_(
+          metrics.AddCounter("kdb_meta_balance_moves_total", "Moves that the balancer started")),
+      slot_too_heavy_(metrics.AddGauge(
+          "kdb_meta_balance_slot_too_heavy",
+          "1 if the balancer finds a slot too heavy for any group; 0 unless this server leads")),
+      balancer_(options.balance),
       passes_(executor) {}
 
 void Reconciler::Start(const catalog::BirthCertificate& birth, raft::NodeId self) {
@@ -80,6 +87,7 @@ bool Reconciler::Pass() {
     told_.clear();
     logged_commands_.clear();
     cordons_ = {};
+    balancer_.StartOver();
     reports_.groups.ForgetEmpty();
     reports_.proxies.StartLeading(term_);
     MutexLock lock(mu_);
@@ -93,6 +101,7 @@ bool Reconciler::ReconcileAll(const metalog::State& state) {
   done &= PlanSpread(state).ok();
   done &= RetireDrained(state).ok();
   done &= RememberCommands(state.catalog()).ok();
+  done &= Balance(state.catalog()).ok();
   FindSilent(state);
   done &= DeliverBirth(meta_birth_, state.catalog().meta()).ok();
   for (const catalog::Group& group : state.catalog().groups()) {
@@ -179,6 +188,18 @@ absl::Status Reconciler::RememberCommands(const catalog::Catalog& catalog) {
   return absl::OkStatus();
 }
 
+absl::Status Reconciler::Balance(const catalog::Catalog& catalog) {
+  const std::optional<metalog::Command> command =
+      balancer_.Step(catalog, reports_.groups.Usage(catalog), clock_.Now());
+  if (!command) return absl::OkStatus();
+  KDB_RETURN_IF_ERROR(Propose(*command));
+  if (command->has_start_balance_move()) {
+    balance_moves_.Increment();
+    logger_->info("balancing: {}", command->start_balance_move().reason());
+  }
+  return absl::OkStatus();
+}
+
 void Reconciler::ShowMoves(const metalog::State* state) {
   int moves = 0, slots = 0;
   if (state != nullptr) {
@@ -187,6 +208,9 @@ void Reconciler::ShowMoves(const metalog::State* state) {
   }
   moves_.Set(moves);
   slots_left_.Set(slots);
+  const bool too_heavy = state != nullptr && balancer_.Status(state->catalog()).state() ==
+                                                 metapb::BalanceStatus::SLOT_TOO_HEAVY;
+  slot_too_heavy_.Set(too_heavy ? 1 : 0);
 }
 
 absl::Status Reconciler::ReconcileGroup(const metalog::State& state, const catalog::Group& group) {

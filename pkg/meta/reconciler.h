@@ -4,8 +4,8 @@
 // the old one fell.
 //
 // One pass is an ordered list of idempotent tasks: cordons that lapse; the plan that is due; groups
-// that have drained; commands to remember; meta's own certificate; then for each group:
-// certificate, joined, leader, slots.
+// that have drained; commands to remember; the balancer; meta's own certificate; then for each
+// group: certificate, joined, leader, slots.
 #pragma once
 
 #include <chrono>
@@ -21,6 +21,7 @@
 #include "pkg/base/clock.h"
 #include "pkg/base/gated_executor.h"
 #include "pkg/base/mutex.h"
+#include "pkg/meta/balance/auto_balance.h"
 #include "pkg/meta/catalog_log.h"
 #include "pkg/meta/cordons.h"
 #include "pkg/meta/group_reports.h"
@@ -34,6 +35,7 @@ namespace kdb::meta {
 struct ReconcilerOptions {
   std::chrono::milliseconds interval{500};  // between passes when nothing kicks
   std::chrono::milliseconds retry{200};     // a pass that left work is followed by another
+  balance::BalancerOptions balance = {};
 };
 
 // Holds the reports that groups and proxies sent to this server while it led.
@@ -62,6 +64,7 @@ class Reconciler {
   void Kick();
   // Why the group's last pass did not finish its work; OK when it did, or was not tried.
   absl::Status Trouble(uint64_t gid) const;
+  AutoBalance& balancer() { return balancer_; }
 
  private:
   // Instead of the one that was planned before.
@@ -74,6 +77,7 @@ class Reconciler {
   absl::Status PlanSpread(const metalog::State& state);
   absl::Status RetireDrained(const metalog::State& state);
   absl::Status RememberCommands(const catalog::Catalog& catalog);
+  absl::Status Balance(const catalog::Catalog& catalog);
   // nullptr: this server does not lead.
   void ShowMoves(const metalog::State* state);
   void FindSilent(const metalog::State& state);
@@ -98,6 +102,9 @@ class Reconciler {
   obs::Counter& failures_;
   obs::Gauge& moves_;
   obs::Gauge& slots_left_;
+  obs::Counter& balance_moves_;
+  obs::Gauge& slot_too_heavy_;
+  AutoBalance balancer_;
 
   // Of the passes.
   catalog::BirthCertificate meta_birth_;          // empty: the founders have theirs

@@ -5,9 +5,12 @@
 #include <map>
 #include <optional>
 
+#include "pkg/balance/weights_test.h"
 #include "pkg/base/apply_levels.h"
+#include "pkg/meta/balance/reports_test.h"
 #include "pkg/meta/slot_owners.h"
 #include "pkg/meta/test_cluster_test.h"
+#include "pkg/shard/goal.h"
 
 namespace kdb::meta {
 namespace {
@@ -267,6 +270,38 @@ TEST_F(MoveCallsTest, CommandsThatNeedOneGroupOutliveTheirCountsUntilTheyAreForg
 TEST_F(MoveCallsTest, AnOlderMetaGroupHasNothingToForget) {
   Start(1, kRememberLevel - 1);
   EXPECT_EQ(meta().ForgetCommands({"swapdb"}, kPatience), absl::OkStatus());
+}
+
+TEST_F(MoveCallsTest, AnOlderMetaGroupRefusesToBalance) {
+  Start(1, kBalanceLevel - 1);
+  EXPECT_THAT(meta().SetBalance({}, kPatience), IsRefusedWith("upgrade all of them"));
+}
+
+TEST_F(MoveCallsTest, APauseIsBounded) {
+  Start();
+  metapb::SetBalanceRequest request;
+  request.set_on(true);
+  request.set_pause_ms(3'600'001);
+  request.set_pause_reason("pods restart");
+  EXPECT_TRUE(absl::IsInvalidArgument(meta().SetBalance(request, kPatience)));
+  request.set_pause_ms(3'600'000);
+  EXPECT_EQ(meta().SetBalance(request, kPatience), absl::OkStatus());
+  Eventually("the pause",
+             [&] { return meta().ListMoves(kPatience)->balance().text() == "pods restart"; });
+}
+
+TEST_F(MoveCallsTest, ASilentGroupDoesNotStopAPlanByWeight) {
+  Start();
+  balance::SlotWeights weights{};
+  weights[1] = weights[2] = balance::kLarge;
+  metapb::ReportRequest report = ReportOf(1);
+  *report.mutable_weight() = ReportedWeightOf(weights, shard::LayoutOf(Catalog().slots()), 1);
+  Send(report);
+  EXPECT_TRUE(meta().PlanGroups({2, 1}, kPatience).value().by_weight());
+  EXPECT_THAT(Catalog().wanted(), IsEmpty());
+  ASSERT_EQ(meta().SetGroups({2, 1}, kPatience), absl::OkStatus());
+  Eventually("the plan", [&] { return !Catalog().moves().empty(); });
+  EXPECT_THAT(Catalog().moves(0).slots(), ElementsAre(2));
 }
 
 TEST_F(MoveCallsTest, RoundsNeedTheirLevelInEveryGroupWithSlots) {

@@ -88,22 +88,6 @@ absl::Status Operations::StartMoves(const metalog::State& state, const metapb::M
   return log_.Propose(command, deadline).status();
 }
 
-absl::Status Operations::SetGroups(const metapb::SetGroupsRequest& request, SteadyTime deadline) {
-  KDB_ASSIGN_OR_RETURN(const StatePtr state, Fresh(request.cluster_id(), deadline));
-  metalog::Command command;
-  *command.mutable_set_groups()->mutable_gids() = request.gids();
-  metalog::State after = *state;
-  KDB_ASSIGN_OR_RETURN(const bool changes, ApplySetGroups(command.set_groups(), &after));
-  KDB_RETURN_IF_ERROR(CheckMovesLevel(*state));
-  if (!changes) return absl::OkStatus();
-  const metalog::PlanMoves plan =
-      SpreadPlan(*state, {request.gids().data(), static_cast<size_t>(request.gids_size())});
-  KDB_RETURN_IF_ERROR(AwaitReports(deadline, [&] { return reports_.groups.CheckPlan(plan); }));
-  KDB_RETURN_IF_ERROR(log_.Propose(command, deadline).status());
-  reconciler_.Kick();
-  return absl::OkStatus();
-}
-
 absl::Status Operations::CancelMoves(const metapb::CancelMovesRequest& request, SteadyTime deadline,
                                      metapb::CancelMovesReply* reply) {
   KDB_ASSIGN_OR_RETURN(const StatePtr state, Fresh(request.cluster_id(), deadline));
@@ -127,6 +111,7 @@ absl::Status Operations::ListMoves(const metapb::ListMovesRequest& request, Stea
   KDB_ASSIGN_OR_RETURN(const StatePtr state, Fresh(request.cluster_id(), deadline));
   const catalog::Catalog& catalog = state->catalog();
   *reply->mutable_catalog() = catalog;
+  *reply->mutable_balance() = reconciler_.balancer().Status(catalog);
   for (const catalog::Move& move : catalog.moves()) {
     metapb::MoveView* view = reply->add_moves();
     *view->mutable_move() = move;
