@@ -161,6 +161,7 @@ void KvMember::Report() {
   report.set_term(status.term);
   report.set_applied(status.applied);
   replica_->FillReport(report);
+  if (world().weigh) world().weigh(report);
   report.mutable_moves()->Assign(moves_.begin(), moves_.end());
   const raftnode::Membership membership = group().membership();
   report.set_members_index(membership.index);

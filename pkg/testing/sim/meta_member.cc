@@ -45,8 +45,8 @@ MetaMember::MetaMember(const MemberServices& services, const datadir::Identity& 
       reports_(machine().clock, kSessionGrace),
       admin_(world(), machine().endpoint(), machine().clock),
       reconciling_(machine().thread(SimMachine::kBackground), machine().clock),
-      reconciler_({}, log_, hub_, reports_, admin_, reconciling_, machine().clock, services_.logger,
-                  machine().metrics),
+      reconciler_({.balance = world().balancer}, log_, hub_, reports_, admin_, reconciling_,
+                  machine().clock, services_.logger, machine().metrics),
       operations_({}, log_, hub_, reports_, reconciler_, admin_, machine().clock),
       succession_(machine().disk.files(), kDataDir, identity.uuid, hub_, services_.logger) {
   hub_.Subscribe(witness_);

@@ -1,6 +1,7 @@
 // What everything in one simulation stands on.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -9,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "pkg/balance/balancer.h"
 #include "pkg/testing/sim/element_ledger.h"
 #include "pkg/testing/sim/group_watch.h"
 #include "pkg/testing/sim/scenario.h"
@@ -18,6 +20,10 @@
 #include "pkg/testing/sim_loop.h"
 #include "pkg/testing/sim_network.h"
 #include "proto/catalog.pb.h"
+
+namespace kdb::metapb {
+class ReportRequest;
+}  // namespace kdb::metapb
 
 namespace kdb::rpc {
 class Gossip;
@@ -100,6 +106,11 @@ struct World {
   std::function<void(testing::EndpointId, const raft::Message&)> on_sent;
   // Sees everything that a mover sends, and from where. True: it takes `send`, and calls it later.
   std::function<bool(testing::EndpointId, const std::function<void()>& send)> hold_back;
+  // Adds weights to a group's report. Simulated commands take no processor time.
+  std::function<void(metapb::ReportRequest&)> weigh;
+  // Much shorter than in servers, so that a run sees many such periods.
+  const balance::BalancerOptions balancer{.after = std::chrono::seconds(5),
+                                          .rest = std::chrono::seconds(20)};
 
  private:
   std::map<std::pair<uint64_t, uint64_t>, GroupWatch> watches_;  // by group and first id
