@@ -7,6 +7,7 @@
 
 #include "pkg/base/random.h"
 #include "pkg/base/status.h"
+#include "pkg/ctl/moves/balance_format.h"
 #include "pkg/ctl/moves/move_format.h"
 #include "pkg/ctl/moves/progress_bar.h"
 #include "pkg/ctl/moves/rebalance_plan.h"
@@ -31,6 +32,12 @@ template <typename T>
 absl::StatusOr<T> ExplainOldMeta(absl::StatusOr<T> reply) {
   if (!reply.ok()) return ExplainOldMeta(reply.status());
   return reply;
+}
+
+absl::Status NoBalancer() {
+  return absl::UnimplementedError(
+      "balancing and pins need release 0.8.0 on every meta server: upgrade all of them; nothing "
+      "was changed");
 }
 
 absl::Status EndedEarly(const Progress& progress, const catalog::Catalog& catalog) {
@@ -58,7 +65,17 @@ absl::Status MoveCommands::Move(uint64_t gid, const std::string& slots) {
   KDB_ASSIGN_OR_RETURN(const std::vector<shard::Slot> parsed, shard::ParseSlots(slots));
   KDB_ASSIGN_OR_RETURN(const catalog::Catalog before, ReadCatalog());
   KDB_RETURN_IF_ERROR(CheckNotInterrupted());
+  if (args_.pin) KDB_RETURN_IF_ERROR(SetBalance({}));  // an older meta refuses before slots move
   KDB_RETURN_IF_ERROR(meta_.Move(gid, {parsed.begin(), parsed.end()}, options_.timeout));
+  if (args_.pin) {
+    metapb::SetBalanceRequest request;
+    request.mutable_pin()->Assign(parsed.begin(), parsed.end());
+    if (const absl::Status pinned = SetBalance(request); !pinned.ok()) {
+      return absl::Status(pinned.code(),
+                          "the slots move, but may not be pinned; repeat the command: " +
+                              std::string(pinned.message()));
+    }
+  }
   const shard::SlotGroups owners = GroupsOfSlots(before);
   shard::SlotGroups after = owners;
   size_t moving = 0;
@@ -84,11 +101,15 @@ absl::Status MoveCommands::Move(uint64_t gid, const std::string& slots) {
 
 absl::Status MoveCommands::Rebalance(const std::vector<uint64_t>& gids) {
   KDB_ASSIGN_OR_RETURN(const catalog::Catalog before, ReadCatalog());
-  KDB_ASSIGN_OR_RETURN(const RebalancePlan plan, PlanFor(before, gids));
+  KDB_ASSIGN_OR_RETURN(RebalancePlan plan, PlanFor(before, gids));
   if (args_.dry_run) return PrintDryRun(plan);
   KDB_RETURN_IF_ERROR(CheckNotInterrupted());
-  KDB_RETURN_IF_ERROR(ExplainOldMeta(meta_.SetGroups(plan.gids, options_.timeout)));
-  if (!json()) terminal_.Print(PlanText(plan));
+  metapb::SetGroupsReply started;
+  KDB_RETURN_IF_ERROR(ExplainOldMeta(meta_.SetGroups(plan.gids, options_.timeout, &started)));
+  AdoptPlan(started.has_plan() ? &started.plan() : nullptr, plan);
+  if (!json())
+    terminal_.Print(PlanText(plan) +
+                    (plan.weighed.by_weight() ? PlanWeightsText(plan.weighed) : ""));
   if (plan.first_split) WarnOfSplit();
   if (!args_.no_wait) {
     KDB_RETURN_IF_ERROR(
@@ -142,6 +163,49 @@ absl::Status MoveCommands::Cancel(uint64_t plan) {
   return absl::OkStatus();
 }
 
+absl::Status MoveCommands::Unpin(const std::string& slots) {
+  KDB_ASSIGN_OR_RETURN(const std::vector<shard::Slot> parsed, shard::ParseSlots(slots));
+  metapb::SetBalanceRequest request;
+  request.mutable_unpin()->Assign(parsed.begin(), parsed.end());
+  KDB_RETURN_IF_ERROR(SetBalance(request));
+  terminal_.Print(json() ? "{\"ok\": true}\n" : "OK\n");
+  return absl::OkStatus();
+}
+
+absl::Status MoveCommands::SwitchBalance(bool on) {
+  metapb::SetBalanceRequest request;
+  request.set_on(on);
+  KDB_RETURN_IF_ERROR(SetBalance(request));
+  const char* text = on ? "Balancing is on; to follow: kdbctl balance status\n"
+                        : "Balancing is off. A move under way goes on; see kdbctl moves\n";
+  terminal_.Print(json() ? "{\"ok\": true}\n" : text);
+  return absl::OkStatus();
+}
+
+absl::Status MoveCommands::ShowBalance() {
+  KDB_ASSIGN_OR_RETURN(const metapb::ListMovesReply reply,
+                       ExplainOldMeta(meta_.ListMoves(options_.timeout)));
+  if (!reply.has_balance()) return NoBalancer();
+  constexpr size_t kShownKeys = 5;
+  std::vector<std::string> hot_keys;
+  if (reply.balance().state() == metapb::BalanceStatus::SLOT_TOO_HEAVY) {
+    KDB_ASSIGN_OR_RETURN(const metapb::ListWeightsReply weights,
+                         meta_.ListWeights(/*slot_stats=*/false, options_.timeout));
+    for (const metapb::HotKey& hot : weights.hot_keys()) {
+      if (hot.slot() != reply.balance().slot() || hot_keys.size() == kShownKeys) continue;
+      hot_keys.push_back(hot.key() + (hot.cut() ? "..." : ""));
+    }
+  }
+  terminal_.Print(json() ? BalanceJson(reply, hot_keys).dump(2) + "\n"
+                         : BalanceText(reply, hot_keys));
+  return absl::OkStatus();
+}
+
+absl::Status MoveCommands::SetBalance(const metapb::SetBalanceRequest& request) {
+  const absl::Status status = meta_.SetBalance(request, options_.timeout);
+  return absl::IsUnimplemented(status) ? NoBalancer() : status;
+}
+
 absl::StatusOr<catalog::Catalog> MoveCommands::ReadCatalog() {
   KDB_ASSIGN_OR_RETURN(const metapb::QueryReply reply, meta_.Query(options_.timeout));
   meta_.Learn(rpc::MetaServersOf(reply.catalog()), reply.catalog().cluster_id());
@@ -153,11 +217,15 @@ absl::StatusOr<catalog::Catalog> MoveCommands::ReadCatalog() {
   return newest->catalog();
 }
 
-absl::Status MoveCommands::PrintDryRun(const RebalancePlan& plan) {
+absl::Status MoveCommands::PrintDryRun(RebalancePlan plan) {
+  const absl::StatusOr<metapb::Plan> weighed = meta_.PlanGroups(plan.gids, options_.timeout);
+  if (!absl::IsUnimplemented(weighed.status())) KDB_RETURN_IF_ERROR(weighed.status());
+  AdoptPlan(weighed.ok() ? &*weighed : nullptr, plan);
   KDB_ASSIGN_OR_RETURN(const metapb::ListCrossSlotReply counts,
                        ExplainOldMeta(meta_.ListCrossSlot(options_.timeout)));
   if (!json()) {
-    terminal_.Print(PlanText(plan) + CrossSlotText(counts) + "Dry run: nothing was changed.\n");
+    terminal_.Print(PlanText(plan) + PlanWeightsText(plan.weighed) + CrossSlotText(counts) +
+                    "Dry run: nothing was changed.\n");
     return absl::OkStatus();
   }
   nlohmann::json result = PlanJson(plan);

@@ -1,5 +1,5 @@
-// The commands that move slots between groups: shard move, rebalance, moves and moves cancel.
-// Also rounds, which shows what several groups cost.
+// The commands that move slots between groups: shard move, rebalance, balance, moves and moves
+// cancel. Also rounds, which shows what several groups cost.
 #pragma once
 
 #include <chrono>
@@ -20,6 +20,7 @@ namespace kdb::ctl {
 struct MoveArgs {
   bool no_wait = false;
   bool dry_run = false;
+  bool pin = false;
   std::optional<std::chrono::milliseconds> limit = {};  // of the wait; none: until the moves end
 };
 
@@ -41,13 +42,17 @@ class MoveCommands {
   absl::Status ListRounds();
   // Plan 0 means all plans.
   absl::Status Cancel(uint64_t plan);
+  absl::Status Unpin(const std::string& slots);
+  absl::Status SwitchBalance(bool on);
+  absl::Status ShowBalance();
 
  private:
   using Judge = absl::FunctionRef<Progress(const metapb::ListMovesReply&)>;
 
   // Also learns all meta servers, so that a wait outlives the one that the user named.
   absl::StatusOr<catalog::Catalog> ReadCatalog();
-  absl::Status PrintDryRun(const RebalancePlan& plan);
+  absl::Status PrintDryRun(RebalancePlan plan);
+  absl::Status SetBalance(const metapb::SetBalanceRequest& request);
   void WarnOfSplit();
   absl::Status CheckNotInterrupted();
   // `version` is that of the catalog before the call that starts the moves; `slots` is their size.

@@ -59,6 +59,12 @@ class ScriptedMeta final : public metapb::Meta::Service {
     reply->add_counts()->set_command("mset");
     return grpc::Status::OK;
   }
+  grpc::Status ListWeights(grpc::ServerContext*, const metapb::ListWeightsRequest*,
+                           metapb::ListWeightsReply* reply) override {
+    reply->add_hot_keys()->set_key("jobs\x1b\xff");
+    reply->add_hot_keys()->set_slot(7);
+    return grpc::Status::OK;
+  }
   grpc::Status Move(grpc::ServerContext*, const metapb::MoveRequest* request,
                     metapb::MoveReply*) override {
     return Note(fmt::format("move {} to {}", request->slots_size(), request->gid()));
@@ -129,6 +135,36 @@ TEST_F(MoveCommandsTest, AnOlderMetaStillAssignsSlots) {
   meta_.Script({absl::UnimplementedError("")});
   EXPECT_EQ(Commands().Move(1, "0-1023"), absl::OkStatus());
   EXPECT_THAT(Commands().List().ToString(), HasSubstr("upgrade all servers first"));
+}
+
+TEST_F(MoveCommandsTest, AnOlderMetaNeitherPinsNorBalances) {
+  meta_.Script({TwoGroups(1024)});
+  EXPECT_THAT(Commands({.pin = true}).Move(2, "7").ToString(), HasSubstr("need release 0.8.0"));
+  EXPECT_THAT(Commands().SwitchBalance(true).ToString(), HasSubstr("need release 0.8.0"));
+  EXPECT_THAT(Commands().ShowBalance().ToString(), HasSubstr("need release 0.8.0"));
+  EXPECT_THAT(meta_.changes(), ElementsAre());
+}
+
+TEST_F(MoveCommandsTest, APlanByWeightEndsAtItsGoalAndNotAtEvenCounts) {
+  metapb::ListMovesReply done = TwoGroups(100, 20, {1, 2}), cancelled = Finished();
+  *done.mutable_catalog()->mutable_balance()->mutable_goal() = done.catalog().slots();
+  *cancelled.mutable_catalog()->mutable_balance() = done.catalog().balance();
+  meta_.Script({TwoGroups(1024), done});
+  EXPECT_EQ(Commands().Rebalance({}), absl::OkStatus());
+  meta_.Script({TwoGroups(1024), cancelled});
+  EXPECT_THAT(Commands().Rebalance({}).ToString(), HasSubstr("cancelled with 412 slots left"));
+}
+
+TEST_F(MoveCommandsTest, TheHotKeysOfATooHeavySlotStayText) {
+  metapb::ListMovesReply reply = Finished();
+  reply.mutable_balance()->set_state(metapb::BalanceStatus::SLOT_TOO_HEAVY);
+  reply.mutable_balance()->set_text("slot 0");
+  meta_.Script({reply});
+  EXPECT_EQ(Commands().ShowBalance(), absl::OkStatus());
+  EXPECT_EQ(terminal_.out, "SLOT_TOO_HEAVY: slot 0\n  hot key: \"jobs\\x1b\\xff\"\n");
+  terminal_.out.clear();
+  EXPECT_EQ(Commands({}, Output::kJson).ShowBalance(), absl::OkStatus());
+  EXPECT_EQ(nlohmann::json::parse(terminal_.out)["too_heavy"]["hot_keys"][0], "jobs\\x1b\\xff");
 }
 
 TEST_F(MoveCommandsTest, ADryRunChangesNothing) {

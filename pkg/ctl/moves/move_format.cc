@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "pkg/ctl/moves/balance_format.h"
 #include "pkg/ctl/printable.h"
 #include "pkg/ctl/rescue_format.h"
 
@@ -187,19 +188,23 @@ nlohmann::json ScalingJson(const catalog::Catalog& catalog) {
 std::string PlanText(const RebalancePlan& plan) {
   std::string text =
       plan.moves.empty()
-          ? fmt::format("The slots are spread evenly over {} already.\n", GroupsText(plan.gids))
+          ? fmt::format("The slots are spread {} over {} already.\n",
+                        plan.weighed.by_weight() ? "by weight" : "evenly", GroupsText(plan.gids))
           : fmt::format("Plan for {}: move {}\n", GroupsText(plan.gids),
                         Counted(plan.slots, "slot"));
   for (const shard::PlannedMove& move : plan.moves) {
-    text += fmt::format("  {} -> group {}: {} ({})\n",
+    text += fmt::format("  {} -> group {}: {} ({}){}\n",
                         move.from == 0 ? "no owner" : fmt::format("group {}", move.from), move.to,
-                        Counted(move.slots.size(), "slot"), shard::FormatSlots(move.slots));
+                        Counted(move.slots.size(), "slot"), shard::FormatSlots(move.slots),
+                        plan.weighed.by_weight() ? DatabasesAmong(move.slots) : "");
   }
   for (uint64_t gid : plan.left_out) {
     text += fmt::format(
         "Group {} is left out: it is emptied and retired for good. Its id cannot be used again.\n",
         gid);
   }
+  if (!plan.weighed.note().empty())
+    text += fmt::format("Note: {}.\n", Printable(plan.weighed.note()));
   if (plan.replaced > 0) {
     text += fmt::format("This cancels {} under way.\n", Counted(plan.replaced, "move"));
   }
@@ -218,6 +223,9 @@ nlohmann::json PlanJson(const RebalancePlan& plan) {
           {"left_out", plan.left_out},
           {"slots", plan.slots},
           {"moves", moves},
+          {"by_weight", plan.weighed.by_weight()},
+          {"weights", PlanWeightsJson(plan.weighed)},
+          {"note", plan.weighed.note()},
           {"cancels", plan.replaced}};
 }
 

@@ -7,6 +7,7 @@
 
 #include "pkg/ctl/moves/move_format.h"
 #include "pkg/ctl/moves/rebalance_plan.h"
+#include "pkg/shard/goal.h"
 
 namespace kdb::ctl {
 namespace {
@@ -73,8 +74,10 @@ Progress ProgressOfMove(const metapb::ListMovesReply& reply, uint64_t gid,
 Progress ProgressOfRebalance(const metapb::ListMovesReply& reply,
                              const std::vector<uint64_t>& gids) {
   const catalog::Catalog& catalog = reply.catalog();
+  const shard::SlotGroups owners = GroupsOfSlots(catalog);
+  const shard::SlotGroups goal = shard::GoalOf(catalog, owners, gids);
   size_t uneven = 0, without_owner = 0;
-  for (const shard::PlannedMove& move : shard::PlanRebalance(GroupsOfSlots(catalog), gids)) {
+  for (const shard::PlannedMove& move : shard::MovesBetween(owners, goal)) {
     uneven += move.slots.size();
     if (move.from == 0) without_owner += move.slots.size();
   }

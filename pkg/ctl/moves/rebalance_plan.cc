@@ -11,6 +11,7 @@
 #include "pkg/base/status.h"
 #include "pkg/ctl/printable.h"
 #include "pkg/ctl/rescue_format.h"
+#include "pkg/shard/goal.h"
 #include "pkg/shard/group_state.h"
 
 namespace kdb::ctl {
@@ -52,7 +53,8 @@ absl::Status CheckMovesServe(const catalog::Catalog& catalog, const std::vector<
     }
   }
   if (!moving) return absl::OkStatus();
-  for (const shard::PlannedMove& move : shard::PlanRebalance(owners, gids)) {
+  for (const shard::PlannedMove& move :
+       shard::MovesBetween(owners, shard::GoalOf(catalog, owners, gids))) {
     if (move.from == 0) continue;
     return absl::FailedPreconditionError(
         "other moves are under way: wait for them (kdbctl moves), or cancel them (kdbctl moves "
@@ -100,13 +102,7 @@ absl::StatusOr<std::vector<uint64_t>> ParseGroups(const std::vector<std::string>
 }
 
 shard::SlotGroups GroupsOfSlots(const catalog::Catalog& catalog) {
-  shard::SlotGroups owners{};
-  for (const catalog::SlotRange& range : catalog.slots()) {
-    for (uint32_t slot = range.first(); slot <= range.last() && slot < shard::kSlots; ++slot) {
-      owners[slot] = range.gid();
-    }
-  }
-  return owners;
+  return shard::LayoutOf(catalog.slots());
 }
 
 size_t CountOwners(const shard::SlotGroups& owners) {
@@ -137,7 +133,7 @@ absl::StatusOr<RebalancePlan> PlanFor(const catalog::Catalog& catalog, std::vect
   }
   if (gids.size() > shard::kSlots) return TooManyGroups();
   const shard::SlotGroups owners = GroupsOfSlots(catalog);
-  plan.moves = shard::PlanRebalance(owners, gids);
+  plan.moves = shard::MovesBetween(owners, shard::GoalOf(catalog, owners, gids));
   for (const shard::PlannedMove& move : plan.moves) plan.slots += move.slots.size();
   if (std::equal(gids.begin(), gids.end(), catalog.wanted().begin(), catalog.wanted().end())) {
     KDB_RETURN_IF_ERROR(CheckMovesServe(catalog, gids));
@@ -147,6 +143,22 @@ absl::StatusOr<RebalancePlan> PlanFor(const catalog::Catalog& catalog, std::vect
   plan.first_split = CountOwners(owners) == 1 && gids.size() > 1;
   plan.gids = std::move(gids);
   return plan;
+}
+
+void AdoptPlan(const metapb::Plan* weighed, RebalancePlan& plan) {
+  if (weighed == nullptr) {
+    plan.weighed.set_note("the plan counts slots, because meta runs a release before 0.8.0");
+    return;
+  }
+  plan.weighed = *weighed;
+  plan.moves.clear();
+  plan.slots = 0;
+  for (const metapb::Plan::Step& step : weighed->steps()) {
+    plan.moves.push_back({.from = step.from(),
+                          .to = step.to(),
+                          .slots = {step.slots().begin(), step.slots().end()}});
+    plan.slots += plan.moves.back().slots.size();
+  }
 }
 
 }  // namespace kdb::ctl

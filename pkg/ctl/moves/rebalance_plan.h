@@ -10,6 +10,7 @@
 #include "absl/status/statusor.h"
 #include "pkg/shard/rebalance.h"
 #include "proto/catalog.pb.h"
+#include "proto/meta.pb.h"
 
 namespace kdb::ctl {
 
@@ -26,14 +27,19 @@ struct RebalancePlan {
   std::vector<uint64_t> gids;      // share the slots afterwards; ascending
   std::vector<uint64_t> left_out;  // are emptied and retired
   std::vector<shard::PlannedMove> moves;
-  size_t slots = 0;          // in `moves`
-  size_t replaced = 0;       // moves under way that the list cancels
-  bool first_split = false;  // one group has all the data now, and several will
+  size_t slots = 0;           // in `moves`
+  size_t replaced = 0;        // moves under way that the list cancels
+  bool first_split = false;   // one group has all the data now, and several will
+  metapb::Plan weighed = {};  // meta's answer
 };
 
 // `gids` is ascending and distinct; empty means all joined groups that are not leaving.
 // NOT_FOUND or FAILED_PRECONDITION name a group that cannot take slots, or moves that are in the
 // way.
 absl::StatusOr<RebalancePlan> PlanFor(const catalog::Catalog& catalog, std::vector<uint64_t> gids);
+
+// Replaces the moves with those that meta has planned: only meta knows the weights. nullptr: it
+// runs an older release, which counts slots as PlanFor does.
+void AdoptPlan(const metapb::Plan* weighed, RebalancePlan& plan);
 
 }  // namespace kdb::ctl

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "pkg/base/status.h"
+#include "pkg/shard/goal.h"
 #include "pkg/shard/rescues.h"
 #include "pkg/shard/slot_table.h"
 
@@ -159,7 +160,7 @@ void KeepInMove(shard::Slot slot, const SlotPlace& place, const catalog::Catalog
   move.set_planned(static_cast<uint32_t>(move.slots_size()));
 }
 
-// True if the moves under way would have ended in an even spread over the wanted groups.
+// True if the moves under way would have ended a spread over the wanted groups.
 bool WasRebalancing(const shard::SlotTable& cached) {
   const catalog::Catalog& catalog = cached.catalog();
   if (catalog.wanted().empty()) return false;
@@ -167,20 +168,15 @@ bool WasRebalancing(const shard::SlotTable& cached) {
   for (const catalog::Group& group : catalog.groups()) {
     if (IsAbandonedIn(cached, group.gid())) return false;
   }
-  std::map<uint64_t, int> shares;
-  for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) ++shares[cached.owner(slot).gid];
+  const std::set<uint64_t> wanted(catalog.wanted().begin(), catalog.wanted().end());
+  if (wanted.contains(0) || wanted.size() > shard::kSlots) return false;
+  shard::SlotGroups after = shard::LayoutOf(catalog.slots());
   for (const catalog::Move& move : catalog.moves()) {
-    if (move.cancelled()) continue;
-    shares[move.from()] -= move.slots_size();
-    shares[move.to()] += move.slots_size();
+    for (uint32_t slot : move.slots()) {
+      if (!move.cancelled() && slot < shard::kSlots) after[slot] = move.to();
+    }
   }
-  const int least = shard::kSlots / catalog.wanted_size();
-  int all = 0;
-  for (uint64_t gid : catalog.wanted()) {
-    if (shares[gid] != least && shares[gid] != least + 1) return false;
-    all += shares[gid];
-  }
-  return all == shard::kSlots;
+  return after == shard::GoalOf(catalog, after, std::vector(wanted.begin(), wanted.end()));
 }
 
 // Meta would have done this when it heard that the rescue's target holds these slots.

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "pkg/ctl/recover/recovery_report.h"
+#include "pkg/shard/goal.h"
 #include "pkg/shard/slot.h"
 
 namespace kdb::ctl {
@@ -124,6 +125,18 @@ TEST_F(RecoveryPlanTest, ARebalanceIsPlannedAnewUnlessItWasCancelled) {
   EXPECT_TRUE(Plan().catalog().plan_due());
   cached_.mutable_moves(0)->set_cancelled(true);
   EXPECT_FALSE(Plan().catalog().plan_due());
+}
+
+TEST_F(RecoveryPlanTest, APlanByWeightGoesOn) {
+  Moving(0);
+  cached_.add_wanted(1);
+  cached_.add_wanted(2);
+  Has(1, 0, 1023, Claim::HELD, 1);
+  EXPECT_FALSE(Plan().catalog().plan_due());
+  shard::SlotGroups goal = shard::LayoutOf(cached_.slots());
+  goal[0] = 2;
+  *cached_.mutable_balance()->mutable_goal() = shard::RangesOfLayout(goal);
+  EXPECT_TRUE(Plan().catalog().plan_due());
 }
 
 TEST_F(RecoveryPlanTest, MovesAndAGroupThatTheCatalogLacksAreFound) {
