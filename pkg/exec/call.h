@@ -77,6 +77,7 @@ std::span<const ExecutorRow> HoldExecutors();
 std::span<const ExecutorRow> HyperLogLogExecutors();
 std::span<const ExecutorRow> GeoExecutors();
 std::span<const ExecutorRow> SortExecutors();
+std::span<const ExecutorRow> LimitExecutors();
 std::span<const ExecutorRow> ListExecutors();
 std::span<const ExecutorRow> ListPopExecutors();
 std::span<const ExecutorRow> SetExecutors();

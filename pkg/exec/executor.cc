@@ -5,6 +5,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "pkg/exec/call.h"
 #include "pkg/exec/limit_advice.h"
+#include "pkg/exec/limits/admission.h"
 #include "pkg/exec/outbox.h"
 #include "pkg/storage/key_hash.h"
 
@@ -18,6 +19,7 @@ Executors AllExecutors() {
   for (std::span<const ExecutorRow> family : {BitmapExecutors(),
                                               HashExpireExecutors(),
                                               HoldExecutors(),
+                                              LimitExecutors(),
                                               HyperLogLogExecutors(),
                                               GeoExecutors(),
                                               SortExecutors(),
@@ -97,7 +99,8 @@ absl::Status ReplyInterrupted(Call& call, const Interruption& interruption) {
 
 absl::Status Run(Executor executor, Call& call) {
   try {
-    absl::Status status = executor(call);
+    absl::Status status = call.env.limited.any() ? AdmitGrowth(call) : absl::OkStatus();
+    if (status.ok()) status = executor(call);
     if (status.ok() || !redis::IsClientError(status)) return status;
     call.reply.Rewind(call.reply_begin);
     return ReplyError(call, redis::ErrorText(status));

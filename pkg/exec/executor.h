@@ -20,6 +20,7 @@
 #include "pkg/exec/log_calendar.h"
 #include "pkg/exec/stop.h"
 #include "pkg/redis/command.h"
+#include "pkg/redis/databases.h"
 #include "pkg/resp/reply_writer.h"
 #include "pkg/shard/slot.h"
 #include "pkg/storage/engine.h"
@@ -82,6 +83,7 @@ struct Usage {
   // The scripts and libraries whose preparation the batch has paid (scripting/prepared_scripts.h).
   std::vector<std::string> prepared = {};
   size_t prepared_bytes = 0;
+  redis::DatabaseSet grown = {};  // those with a limit that the running op may have grown
 };
 
 // Set while a group runs ops on slots that other groups have lent (pkg/kv/loans). Then all slots
@@ -111,6 +113,8 @@ struct Environment {
   SlotSet frozen = {};
   // Owned slots that are lent to another group. Scripts wait for them too, and expiry skips them.
   SlotSet lent = {};
+  // For writes: the databases with a limit. Commands read no record to learn that there is none.
+  redis::DatabaseSet limited = {};
   Borrowing* borrowing = nullptr;
   const SlotSet* declared = nullptr;  // the slots that the op names; nullptr: not known
   bool confined = false;              // it may use no others

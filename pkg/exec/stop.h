@@ -13,9 +13,10 @@ struct Stop {
   enum class Cause : uint8_t {
     kNone,
     kError,      // it has met a limit, and its reply is the error
+    kFull,       // it may grow a database that is full, and its reply is the error
     kElsewhere,  // it needs a slot that it cannot use here; the reply is for a proxy without rounds
     // After the following causes, the reply means nothing.
-    kFrozen,    // it needs a slot that is frozen or lent
+    kFrozen,    // it needs a slot that is frozen or lent, or must wait for room in its database
     kCopied,    // it would change a key that is being copied
     kDeferred,  // a script lacks its text, the subscribers or the log
     kLate,      // nobody waits for this read any more

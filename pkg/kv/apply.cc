@@ -128,6 +128,7 @@ absl::Status ShardState::Stage(std::span<const raftnode::CommittedEntry> entries
     // Expiry forgets its bound for a slot that is not served, and a restart would bring it back.
     for (shard::Slot slot : state_->slots.TakeNewlyOwned()) {
       KDB_RETURN_IF_ERROR(state_->LookForExpiries(overlay_, slot));
+      KDB_RETURN_IF_ERROR(state_->LookForLimit(overlay_, slot));
     }
     results->push_back(std::move(result));
     ++apply_counts_.entries;
@@ -143,6 +144,7 @@ absl::Status ShardState::Write() {
   if (state_->slots.changed()) slots.counts = nullptr;
   if (state_->ledger.changed()) slots.loans = nullptr;
   if (state_->slots.ownership_changed()) slots.ownership = nullptr;
+  changed_keys_.Note(overlay_, state_->system.applied_index, engine_);
   overlay_.AddTo(*batch_);
   state_->slots.WriteChanged(*batch_);
   state_->sessions.WriteChanged(*batch_);

@@ -8,6 +8,7 @@
 #include "pkg/kv/entry_executor.h"
 #include "pkg/kv/op_runner.h"
 #include "pkg/obs/metrics.h"
+#include "pkg/redis/databases.h"
 #include "pkg/wire/batch.h"
 
 namespace kdb::kv {
@@ -23,6 +24,7 @@ struct ShardStats {
   uint64_t applied_index = 0;
   uint64_t digest = 0;  // the running digest at that index; 0 below kDigestLevel
   exec::ExpiryHold hold = {};
+  redis::DatabaseSet limited = {};  // the group's databases that have a limit
 };
 
 // Thread-safe.

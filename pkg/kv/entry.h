@@ -30,8 +30,10 @@ enum class EntryKind : uint8_t {
   kStampedBatch = 12,   // body: BatchStamp, then as kBatch
   kDigestCheck = 13,    // every replica notes its running digest; body: EncodeDigestCheck
   kDigestVerdict = 14,  // body: DigestVerdict, about an earlier kDigestCheck
+  kSetLimit = 15,       // body: LimitChange (limit_entries.h); result: LimitResult
+  kMeasurement = 16,    // body: Measurement; it may evict keys; result: LimitResult
 };
-inline constexpr EntryKind kLastEntryKind = EntryKind::kDigestVerdict;
+inline constexpr EntryKind kLastEntryKind = EntryKind::kMeasurement;
 
 // The entry's bytes: one allocation, the batch copied once. Its body is `body` and then `rest`.
 std::string EncodeEntry(EntryKind kind, int64_t leader_time_ms, std::string_view body,

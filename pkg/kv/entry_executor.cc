@@ -13,8 +13,10 @@
 #include "pkg/base/mutant.h"
 #include "pkg/base/status.h"
 #include "pkg/exec/budget.h"
+#include "pkg/exec/keyspace/database.h"
 #include "pkg/exec/keyspace/field_expiry.h"
 #include "pkg/exec/keyspace/garbage.h"
+#include "pkg/kv/limits/limit_rules.h"
 #include "pkg/kv/loans/lender.h"
 #include "pkg/kv/loans/run.h"
 #include "pkg/kv/look_ahead.h"
@@ -44,6 +46,14 @@ bool IsLoggedLoanOp(const wire::Op& op) {
 }
 
 }  // namespace
+
+absl::Status GroupState::LookForLimit(const storage::Reader& reader, shard::Slot slot) {
+  const uint8_t database = shard::DatabaseIn(slot);
+  if (database == 0 || !slots.record(slot).held()) return absl::OkStatus();
+  KDB_ASSIGN_OR_RETURN(const auto record, exec::DatabaseRecordOf(reader, database));
+  limited[database] = record.limit.max_bytes != 0;
+  return absl::OkStatus();
+}
 
 absl::Status GroupState::LookForExpiries(const storage::Reader& reader, shard::Slot slot) {
   for (const exec::Partition partition : exec::PartitionsOf(slot)) {
@@ -110,6 +120,10 @@ absl::StatusOr<Payload> EntryExecutor::ExecuteKind(const DecodedEntry& entry) {
       break;
     case EntryKind::kMoveStep:
       return Move(entry.body);
+    case EntryKind::kSetLimit:
+      return SetLimit(entry.body);
+    case EntryKind::kMeasurement:
+      return TakeMeasurement(entry.body);
   }
   return Refuse(wire::BatchCode::kMalformed);
 }
@@ -281,6 +295,26 @@ absl::StatusOr<Payload> EntryExecutor::Expire(std::string_view body) {
   return Payload(EncodeExpireKeys({.from = next, .limit = step->limit}));
 }
 
+absl::StatusOr<Payload> EntryExecutor::SetLimit(std::string_view body) {
+  const absl::StatusOr<LimitChange> change = DecodeLimitChange(body);
+  if (!change.ok() || system_.apply_level < kLimitLevel) return Refuse(wire::BatchCode::kMalformed);
+  exec::Environment env = NewEnvironment(SIZE_MAX);
+  KDB_ASSIGN_OR_RETURN(const LimitResult result, ApplyLimitChange(*change, state_, env));
+  return Payload(EncodeLimitResult(result));
+}
+
+absl::StatusOr<Payload> EntryExecutor::TakeMeasurement(std::string_view body) {
+  const absl::StatusOr<Measurement> measurement = DecodeMeasurement(body);
+  if (!measurement.ok() || system_.apply_level < kLimitLevel) {
+    return Refuse(wire::BatchCode::kMalformed);
+  }
+  exec::Environment env = NewEnvironment(SIZE_MAX);
+  env.background = true;
+  KDB_ASSIGN_OR_RETURN(const LimitResult result,
+                       ApplyMeasurement(*measurement, state_, env, parts_.on_due));
+  return Payload(EncodeLimitResult(result));
+}
+
 Payload EntryExecutor::Own(std::string_view body) {
   auto own = DecodeOwnSlots(body);
   if (!own.ok()) return Refuse(wire::BatchCode::kMalformed);
@@ -298,6 +332,10 @@ Payload EntryExecutor::Move(std::string_view body) {
   const raft::Index index = system_.applied_index;
   const bool accepted =
       ApplyMoveStep(*step, index, state_.ledger.book(), state_.slots, parts_.overlay);
+  for (uint8_t database = 1; database < redis::kDatabases; ++database) {
+    if (!state_.slots.record(shard::SlotOfDatabase(database)).held())
+      state_.limited.reset(database);
+  }
   return Payload(EncodeStepResult({.index = index, .accepted = accepted}));
 }
 
@@ -324,6 +362,7 @@ exec::Environment EntryExecutor::NewEnvironment(size_t max_op_bytes) {
           .hash_seed = parts_.group.hash_seed,
           .owned = state_.slots.ownership().owned,
           .lent = state_.ledger.lent(),
+          .limited = state_.limited,
           .counts = state_.slots,
           .limits = parts_.rules.limits,
           .max_op_bytes = max_op_bytes,

@@ -21,6 +21,7 @@
 #include "pkg/kv/rules.h"
 #include "pkg/kv/sessions.h"
 #include "pkg/kv/slots.h"
+#include "pkg/redis/databases.h"
 #include "pkg/storage/overlay.h"
 #include "pkg/storage/system_record.h"
 #include "pkg/wire/batch.h"
@@ -45,7 +46,11 @@ struct GroupState {
   Ledger ledger;
   exec::ExpiryBounds expiries;
   exec::ExpiryHold hold;
+  // The databases with a limit, among those whose slots are owned or frozen.
+  redis::DatabaseSet limited;
 
+  // Reads whether the slot's database has a limit: after a start, and when it becomes owned.
+  absl::Status LookForLimit(const storage::Reader& reader, shard::Slot slot);
   // Lets the expiry step look at the slot if it has keys with an expiry, or garbage.
   absl::Status LookForExpiries(const storage::Reader& reader, shard::Slot slot);
 };
@@ -97,6 +102,8 @@ class EntryExecutor {
   Payload OpenSession();
   Payload EndSessions(std::string_view body);
   absl::StatusOr<Payload> Expire(std::string_view body);
+  absl::StatusOr<Payload> SetLimit(std::string_view body);
+  absl::StatusOr<Payload> TakeMeasurement(std::string_view body);
   Payload Own(std::string_view body);
   Payload Move(std::string_view body);
   Payload RaiseLevel(std::string_view body);

@@ -215,7 +215,7 @@ class Script {
       case 0:
         return AddRaw(std::string(Text()), static_cast<raft::EntryType>(step >> 3 & 1));
       case 1:
-        return Add(static_cast<EntryKind>(Byte() % 15), Text());
+        return Add(static_cast<EntryKind>(Byte() % 17), Text());
       case 2:
         now_ms_ += int64_t{Byte()} << (step >> 3);
         return Add(EntryKind::kTick, "");

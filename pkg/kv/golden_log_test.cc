@@ -12,6 +12,8 @@
 
 #include "absl/strings/escaping.h"
 #include "pkg/base/siphash.h"
+#include "pkg/kv/limits/database_meter.h"
+#include "pkg/kv/limits/limit_entries.h"
 #include "pkg/kv/loans/lender.h"
 #include "pkg/kv/loans/loan_fixture_test.h"
 #include "pkg/kv/moves/move_step.h"
@@ -223,6 +225,8 @@ class LogPlayer {
     }
     if (kind == "move_step") AppendMoveStep(line);
     if (kind == "import") AppendImport(line, session);
+    if (kind == "set_limit") AppendLimit(line);
+    if (kind == "measure") AppendMeasurement(line);
     if (kind == "hash_check") log_.Add(EntryKind::kHashCheck);
     if (kind == "hash_verdict") {
       log_.Add(EntryKind::kHashVerdict, EncodeStateHash({.index = log_.Last(), .digest = 1}));
@@ -236,6 +240,26 @@ class LogPlayer {
       log_.Conf(replica_.state().applied().membership,
                 {{{raft::ConfChangeKind::kRemove, line.Number("id", raft::NodeId{1})}}, ""});
     }
+  }
+
+  void AppendLimit(const Line& line) {
+    log_.Add(EntryKind::kSetLimit,
+             EncodeLimitChange({line.Number("db", uint8_t{0}), line.Number("max", uint64_t{0}),
+                                line.Has("evicts"), line.Has("confirmed")}));
+  }
+
+  void AppendMeasurement(const Line& line) {
+    const auto database = line.Number("db", uint8_t{0});
+    const auto limit = exec::DatabaseRecordOf(replica_.engine(), database).value().limit;
+    Measurement measurement{
+        .database = database,
+        .revision = line.Number("revision", limit.revision),
+        .unmeasured_bytes = limit.unmeasured_bytes,
+        .used_bytes = EstimateDatabase(replica_.engine(), database).value().likely,
+        .overdue = line.Has("overdue"),
+        .eviction = {line.Number("keys", uint64_t{100}), line.Number("budget", uint64_t{100'000})}};
+    if (line.Has("oversized")) measurement.eviction.oversized = line.Text("oversized");
+    log_.Add(EntryKind::kMeasurement, EncodeMeasurement(measurement));
   }
 
   void AppendMoveStep(const Line& line) {

@@ -13,6 +13,7 @@
 #include "pkg/exec/keyspace/ordered_scan.h"
 #include "pkg/exec/keyspace/watch.h"
 #include "pkg/exec/lenders.h"
+#include "pkg/exec/limits/admission.h"
 #include "pkg/exec/scripting/script_runner.h"
 #include "pkg/exec/scripting/used_keys.h"
 #include "pkg/exec/steps.h"
@@ -111,6 +112,7 @@ absl::Status OpRunner::Run(const wire::Op& op, size_t room, wire::BatchReplyBuil
   timer_.Stop(op);
   env_.used_keys = nullptr;
   KDB_RETURN_IF_ERROR(judged);
+  if (env_.usage.grown.any()) KDB_RETURN_IF_ERROR(exec::ChargeGrowth(env_));
   const std::string report = used ? used->Report() : std::string();
   result_.script_keys = report;
   if (result_.code != wire::ResultCode::kFrozen) result_.lent.reset();
@@ -248,6 +250,7 @@ wire::ResultCode OpRunner::ResultOf(const exec::Stop& stop) const {
   switch (stop.cause) {
     case Cause::kNone:
     case Cause::kError:
+    case Cause::kFull:
       break;
     case Cause::kElsewhere:
       return may_borrow_ ? ResultCode::kNeeds : ResultCode::kReply;

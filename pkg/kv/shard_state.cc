@@ -128,6 +128,10 @@ absl::Status ShardState::Load() {
   for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
     KDB_RETURN_IF_ERROR(opens_damaged_slots_ ? LoadExpiryBounds(engine_, slot, *state)
                                              : state->LookForExpiries(engine_, slot));
+    absl::Status looked = state->LookForLimit(engine_, slot);
+    if (!looked.ok() && !(opens_damaged_slots_ && storage::IsTableDamage(looked))) return looked;
+    // A write to that database then reads the block again, and reports the damage.
+    if (!looked.ok()) state->limited.set(shard::DatabaseIn(slot));
   }
   state_ = std::move(state);
   scripts_.ForgetLibraries();
@@ -203,7 +207,8 @@ void ShardState::Publish() {
             .expiries_set = state_->expiries.lowered(),
             .applied_index = system.applied_index,
             .digest = system.digest,
-            .hold = hold};
+            .hold = hold,
+            .limited = state_->limited};
 }
 
 void ShardState::PublishSlots(SlotsView slots) {

@@ -32,6 +32,7 @@
 #include "pkg/kv/apply_metrics.h"
 #include "pkg/kv/entry.h"
 #include "pkg/kv/entry_executor.h"
+#include "pkg/kv/limits/changed_keys.h"
 #include "pkg/kv/local_settings.h"
 #include "pkg/kv/lookup_journal.h"
 #include "pkg/kv/message_listener.h"
@@ -174,6 +175,7 @@ class ShardState final : public raftnode::StateMachine {
   absl::StatusOr<SlotsView> ReadSlots() const;
   // Has every change up to applied_index().
   DirtyRecords& dirty() { return dirty_; }
+  ChangedKeys& changed_keys() { return changed_keys_; }
   const storage::Engine& engine() const { return engine_; }
   const exec::Limits& limits() const { return rules_.limits; }
   const SipKey& hash_seed() const { return group_.hash_seed; }
@@ -230,6 +232,7 @@ class ShardState final : public raftnode::StateMachine {
   const SystemClock stopwatch_;                         // for metrics only
   mutable exec::ScriptRunner scripts_{rules_.scripts};  // apply and readers share it
   DirtyRecords dirty_{local_.max_dirty_bytes};
+  ChangedKeys changed_keys_;
   hashcheck::HashListener* hash_listener_ = nullptr;
   hashcheck::DigestListener* digest_listener_ = nullptr;
   MessageListener* message_listener_ = nullptr;

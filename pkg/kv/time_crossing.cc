@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "pkg/base/apply_levels.h"
+#include "pkg/exec/keyspace/database.h"
 #include "pkg/exec/keyspace/encoding.h"
 #include "pkg/exec/keyspace/open_copies.h"
 #include "pkg/kv/loans/records.h"
@@ -104,6 +106,8 @@ bool NeedsClockLevel(const wire::Change& change) {
   if (change.key == exec::HoldKey()) {
     return exec::DecodeHold(change.value).value_or(exec::ExpiryHold()).lead_ms != 0;
   }
+  static_assert(kLimitLevel == kClockLevel);
+  if (exec::IsLimitRecord(change.key, change.value)) return true;
   return HasRecordKind(change.key, RecordKind::kHead) && exec::HasTimeMap(change.value);
 }
 

@@ -10,16 +10,15 @@ struct Letter {
   uint32_t classes;
 };
 
-constexpr uint32_t kEvicted = 1u << 11;
 constexpr uint32_t kAll = kGenericEvents | kStringEvents | kExpiredEvents | kListEvents |
                           kSetEvents | kHashEvents | kSortedSetEvents | kStreamEvents |
-                          kOtherEvents;
+                          kEvictedEvents | kOtherEvents;
 
 // In the order of CONFIG GET; 'A' stands for all before it but new keys.
 constexpr Letter kEvents[] = {
     {'g', kGenericEvents}, {'$', kStringEvents},    {'l', kListEvents},    {'s', kSetEvents},
-    {'h', kHashEvents},    {'z', kSortedSetEvents}, {'x', kExpiredEvents}, {'e', kEvicted},
-    {'t', kStreamEvents},  {'d', 1u << 13},         {'n', kNewKeyEvents},
+    {'h', kHashEvents},    {'z', kSortedSetEvents}, {'x', kExpiredEvents}, {'e', kEvictedEvents},
+    {'t', kStreamEvents},  {'d', kOtherEvents},     {'n', kNewKeyEvents},
 };
 constexpr Letter kOthers[] = {
     {'K', kKeyspaceChannels}, {'E', kKeyeventChannels}, {'m', kKeyMissEvents}};

@@ -20,8 +20,9 @@ enum EventClass : uint32_t {
   kSetEvents = 1u << 8,         // s
   kHashEvents = 1u << 9,        // h
   kSortedSetEvents = 1u << 10,  // z
+  kEvictedEvents = 1u << 11,    // e
   kStreamEvents = 1u << 12,     // t
-  kOtherEvents = 0x5u << 11,    // e d: nothing causes them
+  kOtherEvents = 1u << 13,      // d: nothing causes them
 };
 
 // nullopt: an unknown letter.

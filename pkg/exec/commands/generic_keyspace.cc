@@ -72,16 +72,28 @@ absl::Status FlushDatabase0(Environment& env) {
   return absl::OkStatus();
 }
 
+absl::StatusOr<DatabaseLimit> LimitAfterFlush(const Environment& env, uint8_t database) {
+  KDB_ASSIGN_OR_RETURN(const DatabaseRecord record, DatabaseRecordOf(env.reader, database));
+  return DatabaseLimit{.max_bytes = record.limit.max_bytes,
+                       .evicts = record.limit.evicts,
+                       .evicted_keys = record.limit.evicted_keys,
+                       .revision = *env.rev};
+}
+
 absl::Status FlushDatabase(Environment& env, uint8_t database) {
   if (database == 0) return FlushDatabase0(env);
   KDB_ASSIGN_OR_RETURN(const auto filled, FilledPartitions(env, database));
   for (const auto& [partition, keys, expires] : filled) {
     Uncount(env, partition.slot, keys, expires);
+    DatabaseLimit limit;
+    if (env.limited[database]) {
+      KDB_ASSIGN_OR_RETURN(limit, LimitAfterFlush(env, database));
+    }
     std::string begin, end;
     RecordPrefix(partition, RecordKind::kHead, &begin);
     PartitionEnd(partition, &end);
     env.writer->DeleteRange(begin, end);
-    WriteDatabase(env, database, {.flushed = RevOfFlush(env)});
+    WriteDatabase(env, database, {.flushed = RevOfFlush(env), .limit = limit});
   }
   return absl::OkStatus();
 }

@@ -18,6 +18,7 @@
 #include "pkg/redis/table/function_rows.h"
 #include "pkg/redis/table/hold_rows.h"
 #include "pkg/redis/table/internal_commands.h"
+#include "pkg/redis/table/limit_rows.h"
 
 namespace kdb::exec {
 namespace {
@@ -125,7 +126,8 @@ std::span<const redis::Command* const> InternalCommands() {
       &redis::kKdbSlotKeys,      &redis::kKdbKeyspace,   &redis::kKdbScan,
       &redis::kKdbWatch,         &redis::kKdbExpireTime, &redis::kKdbEvents,
       &redis::kKdbSetEvents,     &redis::kKdbImport,     &redis::kKdbOwn,
-      &redis::kKdbHold,          &redis::kKdbSetHold};
+      &redis::kKdbHold,          &redis::kKdbSetHold,    &redis::kKdbLimit,
+      &redis::kKdbPutBack};
   return kCommands;
 }
 

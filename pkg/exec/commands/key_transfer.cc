@@ -4,6 +4,7 @@
 
 #include "pkg/exec/call.h"
 #include "pkg/exec/keyspace/database.h"
+#include "pkg/exec/limits/admission.h"
 #include "pkg/redis/databases.h"
 #include "pkg/redis/parse.h"
 
@@ -87,6 +88,7 @@ absl::Status SwapDb(Call& call) {
   KDB_ASSIGN_OR_RETURN(const uint8_t first, redis::ParseDatabase(call.args[1]));
   KDB_ASSIGN_OR_RETURN(const uint8_t second, redis::ParseDatabase(call.args[2]));
   if (first == second) return call.ReplyOk();
+  KDB_RETURN_IF_ERROR(CheckSamePolicy(call.env, first, second));
   std::set<std::string> keys;
   KDB_RETURN_IF_ERROR(ListKeys(call, first, &keys));
   KDB_RETURN_IF_ERROR(ListKeys(call, second, &keys));

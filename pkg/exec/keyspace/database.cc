@@ -12,6 +12,10 @@ namespace kdb::exec {
 namespace {
 
 constexpr int kBucketShift = 48 - 12;  // the top 12 bits of hash48
+constexpr uint8_t kEvictsFlag = 1;
+constexpr uint8_t kFullFlag = 2;
+// It bounds the changes that a leader has to remember until it measures them.
+constexpr uint64_t kMostUnmeasuredBytes = 64 << 20;
 
 absl::Status BadRecordOf(uint8_t database) {
   return DamageError("a record of database " + std::to_string(database) + " is damaged");
@@ -62,10 +66,40 @@ SlotSet SlotsOf(redis::DatabaseSet databases) {
   return slots;
 }
 
+uint64_t DatabaseLimit::allowance() const {
+  const uint64_t ceiling = max_bytes + max_bytes / 8;
+  return std::min(ceiling - std::min(ceiling, used_bytes), kMostUnmeasuredBytes);
+}
+
 bool DecodeDatabase(std::string_view bytes, DatabaseRecord* record) {
   ByteReader in(bytes);
   for (uint64_t* v : {&record->keys, &record->expires, &record->flushed}) *v = in.Varint();
-  return in.done();
+  record->limit = {};
+  if (!in.ok() || in.done()) return in.done();
+  const auto flags = in.Little<uint8_t>();
+  record->limit = {.max_bytes = in.Varint(),
+                   .evicts = (flags & kEvictsFlag) != 0,
+                   .full = (flags & kFullFlag) != 0,
+                   .used_bytes = in.Varint(),
+                   .unmeasured_bytes = in.Varint(),
+                   .evicted_keys = in.Varint(),
+                   .revision = in.Varint()};
+  return in.done() && record->limit.max_bytes != 0 && flags <= (kEvictsFlag | kFullFlag);
+}
+
+bool IsLimitRecord(std::string_view key, std::string_view value) {
+  DatabaseRecord record;
+  return key.size() == kKeyPrefixBytes && SlotOfRecord(key) < shard::kSlots &&
+         KindOfRecord(key) == RecordKind::kDatabase && DecodeDatabase(value, &record) &&
+         record.limit.max_bytes != 0;
+}
+
+absl::StatusOr<DatabaseRecord> DatabaseRecordOf(const storage::Reader& reader, uint8_t database) {
+  std::string bytes;
+  DatabaseRecord record;
+  KDB_ASSIGN_OR_RETURN(const bool found, reader.Get(DatabaseKey(database), &bytes));
+  if (found && !DecodeDatabase(bytes, &record)) return BadRecordOf(database);
+  return record;
 }
 
 absl::StatusOr<std::optional<DatabaseRecord>> ReadDatabase(const Environment& env,
@@ -82,6 +116,13 @@ absl::StatusOr<std::optional<DatabaseRecord>> ReadDatabase(const Environment& en
 void WriteDatabase(Environment& env, uint8_t database, const DatabaseRecord& record) {
   std::string bytes;
   for (const uint64_t v : {record.keys, record.expires, record.flushed}) AppendVarint(bytes, v);
+  if (const DatabaseLimit& limit = record.limit; limit.max_bytes != 0) {
+    bytes += static_cast<char>((limit.evicts ? kEvictsFlag : 0) | (limit.full ? kFullFlag : 0));
+    for (const uint64_t v : {limit.max_bytes, limit.used_bytes, limit.unmeasured_bytes,
+                             limit.evicted_keys, limit.revision}) {
+      AppendVarint(bytes, v);
+    }
+  }
   env.writer->Put(DatabaseKey(database), bytes);
 }
 

@@ -26,16 +26,36 @@ void ForEachSlot(const Environment& env, const redis::Command& command, redis::A
 // The slots of these databases.
 SlotSet SlotsOf(redis::DatabaseSet databases);
 
+// FORMAT.md explains the fields under "Limits".
+struct DatabaseLimit {
+  uint64_t max_bytes = 0;  // 0: there is no limit, and the other fields are not stored
+  bool evicts = false;
+  bool full = false;              // commands that may grow the database get -OOM
+  uint64_t used_bytes = 0;        // as the leader has last measured
+  uint64_t unmeasured_bytes = 0;  // the memory of the growing ops since then
+  uint64_t evicted_keys = 0;
+  uint64_t revision = 0;  // the rev of the last measurement, flush or change of the limit
+
+  bool exceeded() const { return used_bytes > max_bytes; }
+  // Writers wait once `unmeasured_bytes` has reached this.
+  uint64_t allowance() const;
+};
+
 struct DatabaseRecord {
   uint64_t keys = 0;
   uint64_t expires = 0;
   uint64_t flushed = 0;  // the rev before its last FLUSHDB or FLUSHALL
+  DatabaseLimit limit = {};
 };
 // False: the bytes are damaged.
 bool DecodeDatabase(std::string_view bytes, DatabaseRecord* record);
-// nullopt: the database has never had a key, or it is database 0.
+// nullopt: the database has never had a key or a limit, or it is database 0.
 absl::StatusOr<std::optional<DatabaseRecord>> ReadDatabase(const Environment& env,
                                                            uint8_t database);
+// The same, but a missing record is an empty one.
+absl::StatusOr<DatabaseRecord> DatabaseRecordOf(const storage::Reader& reader, uint8_t database);
+// Whether this is the record of a database with a limit. Only groups from kLimitLevel on read it.
+bool IsLimitRecord(std::string_view key, std::string_view value);
 void WriteDatabase(Environment& env, uint8_t database, const DatabaseRecord& record);
 
 struct PartitionCounts {

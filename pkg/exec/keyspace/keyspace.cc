@@ -6,6 +6,7 @@
 #include "pkg/exec/keyspace/garbage.h"
 #include "pkg/exec/keyspace/string_chunks.h"
 #include "pkg/exec/lenders.h"
+#include "pkg/exec/limits/key_size.h"
 #include "pkg/exec/outbox.h"
 #include "pkg/redis/parse.h"
 
@@ -244,6 +245,21 @@ void Keyspace::SetExpiry(Entry& entry, std::optional<int64_t> expire_ms) {
 void Keyspace::Erase(const Entry& entry) {
   Tell(redis::kGenericEvents, "del", entry);
   Erase(entry, Rev());
+}
+
+absl::StatusOr<Keyspace::Evicted> Keyspace::Evict(std::string_view key, KeySizer& sizer) {
+  const uint8_t database = sizer.partition().database;
+  Entry entry;
+  KDB_RETURN_IF_ERROR(Load(key, database, &entry));
+  if (!entry.found_) return Evicted();
+  KDB_ASSIGN_OR_RETURN(const uint64_t bytes, sizer.SizeOf(key, entry.record_));
+  if (Expired(entry.head_)) {
+    KDB_RETURN_IF_ERROR(FindForWrite(key, database, &entry));
+    return Evicted{.bytes = bytes};
+  }
+  Tell(redis::kEvictedEvents, "evicted", entry);
+  Erase(entry, Rev());
+  return Evicted{.bytes = bytes, .was_live = true};
 }
 
 // A collection's entry has no payload if its pages are gone, or belong to another key now.

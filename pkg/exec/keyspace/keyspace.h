@@ -18,6 +18,7 @@
 namespace kdb::exec {
 
 class Collection;  // collection.h
+class KeySizer;    // key_size.h
 
 // The error of a command on a key of another type.
 absl::Status WrongType();
@@ -91,7 +92,7 @@ inline bool IsBeingCopied(const Environment& env, const Head& head) {
 // steps of a large copy in keyspace_steps.cc.
 class Keyspace {
  public:
-  // `command` names the key events. Without one, only expired keys may be deleted.
+  // `command` names the key events. Without one, keys may only expire or be evicted.
   explicit Keyspace(Environment& env, const redis::Command* command = nullptr)
       : env_(env), command_(command), work_(env) {}
 
@@ -135,6 +136,13 @@ class Keyspace {
   // Of an entry that was found.
   void SetExpiry(Entry& entry, std::optional<int64_t> expire_ms);
   void Erase(const Entry& entry);
+
+  struct Evicted {
+    uint64_t bytes = 0;
+    bool was_live = false;  // it was there, and had not expired
+  };
+  // Deletes a key of the sizer's database to make room.
+  absl::StatusOr<Evicted> Evict(std::string_view key, KeySizer& sizer);
 
   // Call it before Copy, or before Rename and Move across partitions. In a command that may run in
   // steps, it copies the next pages. False: the command has asked for another step, and must end.

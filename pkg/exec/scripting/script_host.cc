@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "pkg/base/status.h"
 #include "pkg/exec/absolute_times.h"
 #include "pkg/exec/budget.h"
 #include "pkg/exec/commands/priced_glob.h"
@@ -206,6 +207,10 @@ Stop ScriptHost::Finish(size_t reply_begin, resp::ReplyWriter& reply) {
   if (undeclared_) env_.scripts->CountUndeclared();
   if (!stop_.undoes() || stop_.cause == Cause::kLate) return stop_;
   reply.Rewind(reply_begin);
+  if (stop_.cause == Cause::kFull) {
+    reply.Raw(full_reply_);
+    return stop_;
+  }
   if (!stopped_walk_.empty()) {
     reply.Error(
         fmt::format("CROSSSLOT '{}' in a script needs all slots in one shard group; nothing was "
@@ -260,7 +265,10 @@ absl::Status ScriptHost::Call(std::span<const std::string_view> args, resp::Vers
   }
   if (env_.used_keys != nullptr) env_.used_keys->Note(*command, args);
   if (env_.level >= kPriceLevel) prices_.Begin(*command, args, positions_, env_.database);
-  return ExecuteInLogTime(*command, args, meter, writer);
+  const size_t begin = reply->size();
+  KDB_RETURN_IF_ERROR(ExecuteInLogTime(*command, args, meter, writer));
+  if (stop_.cause == Cause::kFull && full_reply_.empty()) full_reply_ = reply->substr(begin);
+  return absl::OkStatus();
 }
 
 absl::Status ScriptHost::ExecuteInLogTime(const redis::Command& command,

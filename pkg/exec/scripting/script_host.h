@@ -79,6 +79,7 @@ class ScriptHost final : public script::Host {
   std::vector<int> positions_;  // of the keys of the newest command
   CommandPrices prices_;
   Stop stop_;
+  std::string full_reply_;         // of the command that has found its database full
   std::string_view stopped_walk_;  // the name of a command on a whole database that Locate refused
   bool undeclared_ = false;        // it used a slot that its op does not name
   std::optional<int64_t> steps_at_stop_;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "pkg/exec/keyspace/database.h"
 #include "pkg/exec/keyspace/encoding.h"
 
 namespace kdb::kv {
@@ -93,8 +94,10 @@ std::vector<exec::ExpiryHold> LenderTimes::Holds() const {
   return holds;
 }
 
+// A run sets no limit, so a record with one has come from that lender.
 bool LenderTimes::Takes(uint64_t lender, const wire::Change& change) const {
-  return lenders_.at(lender).calendar.has_value() || !NeedsClockLevel(change);
+  return lenders_.at(lender).calendar.has_value() || !NeedsClockLevel(change) ||
+         exec::IsLimitRecord(change.key, change.value);
 }
 
 void LenderTimes::AddChange(uint64_t lender, const wire::Change& change,

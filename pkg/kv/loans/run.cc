@@ -13,6 +13,7 @@
 #include "pkg/base/random.h"
 #include "pkg/base/status.h"
 #include "pkg/exec/budget.h"
+#include "pkg/exec/keyspace/database.h"
 #include "pkg/exec/outbox.h"
 #include "pkg/exec/scripting/script_runner.h"
 #include "pkg/kv/growth.h"
@@ -123,8 +124,9 @@ class RunExecutor {
   std::vector<int64_t> steps_ = run_.steps;  // for the answer
 
   std::array<std::optional<Borrowed>, shard::kSlots> borrowed_;
-  exec::SlotSet full_;                        // slots of lenders without room
-  std::map<uint64_t, std::string> outcomes_;  // by lender
+  redis::DatabaseSet limited_ = entry_.limited;  // with those of the lenders
+  exec::SlotSet full_;                           // slots of lenders without room
+  std::map<uint64_t, std::string> outcomes_;     // by lender
 };
 
 absl::StatusOr<std::string> RunExecutor::Execute(wire::Batch& batch, const exec::SlotSet& named) {
@@ -196,6 +198,9 @@ LoanCode RunExecutor::Unpack(std::string_view bytes) {
     }
     if (!IsSound(record) || !IsLentBy(parcel->lender, exec::SlotOfRecord(record.key))) {
       return LoanCode::kMalformed;
+    }
+    if (exec::IsLimitRecord(record.key, record.value)) {
+      limited_.set(exec::DatabaseOfRecord(record.key));
     }
     reader_.Add(record);
   }
@@ -269,6 +274,7 @@ absl::Status RunExecutor::RunOps(wire::Batch& batch, wire::BatchReplyBuilder& re
                         .hash_seed = entry_.hash_seed,
                         .owned = slots_.ownership().owned,
                         .lent = (state_.ledger.lent() & ~on_hold_) | *ToSlotSet(run_.barred),
+                        .limited = limited_,
                         .borrowing = &borrowing,
                         .counts = slots_,
                         .limits = parts_.rules.limits,

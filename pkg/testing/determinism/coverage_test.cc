@@ -29,6 +29,7 @@ constexpr std::string_view kLimitErrors[] = {
     "million steps together",
     "the script was stopped: it needs more than 100000 steps",
     "the cursor is damaged",
+    "is full (limit",
 };
 constexpr wire::ResultCode kResults[] = {
     wire::ResultCode::kMoved,     wire::ResultCode::kNotOwner,   wire::ResultCode::kFrozen,
@@ -63,6 +64,7 @@ constexpr char kScriptKeys[] = "a report of the keys of a script";
 constexpr char kMeetsLoan[] = "an op that meets a lent slot";
 constexpr char kReturnsChanges[] = "a return with changes";
 constexpr char kHeldKey[] = "a key that is due and outlives an expiry step";
+constexpr char kEviction[] = "a measurement that evicts keys";
 constexpr char kLibraryState[] = "a function that changes the state of its library";
 
 // The first number in the cursor of a copy.
@@ -91,7 +93,8 @@ Coverage::Coverage()
                                            kWatchHolds,     kWatchFails, kCopyEnds,
                                            kCopyRestarts,   kCopyLapses, kCopyMoves,
                                            kRemovalEnds,    kScriptKeys, kMeetsLoan,
-                                           kReturnsChanges, kHeldKey,    kLibraryState} {
+                                           kReturnsChanges, kHeldKey,    kLibraryState,
+                                           kEviction} {
   std::erase_if(rows_, [](const redis::Command* row) { return testing::AlwaysFails(*row); });
   for (const std::string_view error : kLimitErrors) others_.emplace(error);
   for (const wire::ResultCode code : kResults) others_.insert(NameOf(code));
@@ -167,6 +170,8 @@ void Coverage::NoteLapsedCopy() { others_.erase(kCopyLapses); }
 void Coverage::NoteMovedCopy() { others_.erase(kCopyMoves); }
 
 void Coverage::NoteHeldKey() { others_.erase(kHeldKey); }
+
+void Coverage::NoteEviction() { others_.erase(kEviction); }
 
 void Coverage::NoteLibraryState() { others_.erase(kLibraryState); }
 

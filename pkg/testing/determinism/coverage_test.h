@@ -24,6 +24,7 @@ class Coverage {
   // A slot with an open copy is handed over.
   void NoteMovedCopy();
   void NoteHeldKey();
+  void NoteEviction();
   void NoteLibraryState();
 
   const std::vector<const redis::Command*>& missing_rows() const { return rows_; }

@@ -63,7 +63,7 @@ void LogGenerator::AddSomething() {
   log_.now_ms += static_cast<int64_t>(random_.Uniform(20));
   const uint64_t draw = random_.Uniform(200);
   if (draw < 2) return AddQuietStretch();
-  if (draw < 4 && level() >= kMoveLevel) return AddMove();
+  if (draw < 4 && level() >= kMoveLevel) return AddMove(DrawDatabase());
   if (draw < 14) return AddOther();
   if (draw < 24) return AddExpiryStep();
   if (draw < 30) return AddOddBatch();
@@ -73,6 +73,7 @@ void LogGenerator::AddSomething() {
   if (draw < 66 && level() >= kLoanLevel) return AddRound();
   if (draw < 70 && level() >= kHoldLevel) return AddHold();
   if (draw < 74 && level() >= kPriceLevel) return AddLibraryCase();
+  if (draw < 80 && level() >= kLimitLevel) return AddDatabaseLimit();
   AddClientBatch();
 }
 

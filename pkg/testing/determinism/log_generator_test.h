@@ -79,8 +79,12 @@ class LogGenerator {
   wire::Op LoadLibrary();
   void CallLibrary();
 
+  // --- The limits of databases, in log_limits_test.cc.
+  void AddDatabaseLimit();
+  void AddMeasurement(uint8_t database);
+
   // --- Moves, in log_moves_test.cc. A slot leaves the group, and then comes back.
-  void AddMove();
+  void AddMove(uint8_t database);
   uint64_t Step(kv::MoveStep::Kind kind, shard::Slot slot, uint64_t attempt = 0);
   void Import(const wire::Import& import);
 

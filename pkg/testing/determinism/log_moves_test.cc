@@ -6,9 +6,8 @@
 
 namespace kdb::determinism {
 
-void LogGenerator::AddMove() {
+void LogGenerator::AddMove(uint8_t database) {
   using Kind = kv::MoveStep::Kind;
-  const uint8_t database = DrawDatabase();
   const shard::Slot slot = shard::SlotOf(random_.OneIn(2) ? "{a}" : "{b}", database);
   if (!owned_[slot]) return;
   move_ += 2;
@@ -67,6 +66,8 @@ uint64_t LogGenerator::Step(kv::MoveStep::Kind kind, shard::Slot slot, uint64_t 
   const kv::StepResult result = kv::DecodeStepResult(outcome.result.view()).value();
   EXPECT_TRUE(result.accepted) << "entry " << result.index;
   random_.OneIn(3) ? AddExpiryStep() : AddClientBatch();
+  const uint8_t database = shard::DatabaseIn(slot);
+  if (database != 0 && level() >= kLimitLevel) AddMeasurement(database);
   return result.index;
 }
 

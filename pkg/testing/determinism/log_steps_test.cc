@@ -64,7 +64,7 @@ void LogGenerator::DisturbSteps(std::string_view write) {
   if (draw < 4 || draw >= 12) return SendStep(OpOf(write));
   if (draw < 8) return AddExpiryStep();
   if (draw < 10) return SendStep(OpOf(kDisturbances[random_.Uniform(std::size(kDisturbances))]));
-  if (draw < 11) return AddMove();
+  if (draw < 11) return AddMove(DrawDatabase());
   unfinished_.pop_back();  // its proxy has died
 }
 

@@ -1,0 +1,66 @@
+// Measures the live bytes of one of the databases 1 to 15, outside the log.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "pkg/exec/keyspace/database.h"
+#include "pkg/kv/limits/changed_keys.h"
+#include "pkg/storage/engine.h"
+
+namespace kdb::kv {
+
+// Counts all keys once, in steps, and adds the difference of each key that changes between two
+// snapshots. So its errors do not add up. Until the count has ended, it goes on from the size in
+// the database's record. After an error it is useless. Not thread-safe.
+class DatabaseMeter {
+ public:
+  // `changes` outlives the meter.
+  DatabaseMeter(uint8_t database, ChangedKeys& changes)
+      : database_(database), changes_(changes), first_index_(changes.Follow(database)) {}
+  ~DatabaseMeter() { changes_.Forget(database_); }
+  DatabaseMeter(const DatabaseMeter&) = delete;
+  DatabaseMeter& operator=(const DatabaseMeter&) = delete;
+
+  // Goes on to a later snapshot, and keeps it while it needs it. The meters of a group share it.
+  absl::Status Advance(std::shared_ptr<const storage::Snapshot> snapshot);
+  // Counts more keys, and reads about `budget_bytes` for that.
+  absl::Status Count(uint64_t budget_bytes);
+
+  // False: it needs a later snapshot, and the following mean nothing.
+  bool ready() const { return ready_; }
+  bool counting() const { return next_key_.has_value(); }
+  uint64_t bytes() const;
+  // Returns a key that is larger than `bytes`, if the meter has met one.
+  std::optional<std::string> KeyAbove(uint64_t bytes) const;
+
+ private:
+  void NoteSize(std::string_view key, uint64_t size);
+
+  const uint8_t database_;
+  ChangedKeys& changes_;
+  uint64_t first_index_;  // of a snapshot from which `changes_` is complete
+  std::shared_ptr<const storage::Snapshot> snapshot_;  // null while it rests
+  bool ready_ = false;
+  uint64_t flushed_ = 0;                      // as in the snapshot's record
+  std::optional<std::string> next_key_ = "";  // the keys below it are counted; nullopt: all are
+  int64_t counted_ = 0;
+  int64_t inherited_ = 0;  // the record's size at the start, plus all changes
+  std::map<std::string, uint64_t, std::less<>> largest_;
+};
+
+struct SizeEstimate {
+  uint64_t at_least = 0;
+  uint64_t likely = 0;
+};
+// For a database without a meter. It counts keys until it has read `budget_bytes`. If keys are
+// left, it reads up to as much again for a sample.
+absl::StatusOr<SizeEstimate> EstimateDatabase(const storage::Reader& snapshot, uint8_t database,
+                                              uint64_t budget_bytes = 64 << 20);
+
+}  // namespace kdb::kv

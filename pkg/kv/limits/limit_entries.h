@@ -1,0 +1,52 @@
+// The log entries for the limits of databases. FORMAT.md has their bytes.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "pkg/exec/limits/eviction.h"
+
+namespace kdb::kv {
+
+// The body of EntryKind::kSetLimit.
+struct LimitChange {
+  uint8_t database = 0;
+  uint64_t max_bytes = 0;  // 0 removes the limit
+  bool evicts = false;
+  bool confirmed = false;   // a database with keys may become a cache
+  uint64_t used_bytes = 0;  // it counts only if the database had no limit
+};
+std::string EncodeLimitChange(const LimitChange& change);
+absl::StatusOr<LimitChange> DecodeLimitChange(std::string_view bytes);
+
+// The body of EntryKind::kMeasurement: a database's size, and how much work eviction may do.
+struct Measurement {
+  uint8_t database = 0;
+  // The database's record had these two when the leader measured.
+  uint64_t revision = 0;
+  uint64_t unmeasured_bytes = 0;
+  uint64_t used_bytes = 0;
+  bool overdue = false;  // a cache's writers have waited so long that an error is better
+  exec::EvictionStep eviction = {};
+};
+std::string EncodeMeasurement(const Measurement& measurement);
+absl::StatusOr<Measurement> DecodeMeasurement(std::string_view bytes);
+
+// The result of both. Only kDone has changed the database.
+struct LimitResult {
+  enum class Code : uint8_t {
+    kDone = 0,
+    kNotServed = 1,  // the slot is frozen, lent or elsewhere
+    kHasKeys = 2,    // the change needs a confirmation
+    kOutdated = 3,   // the record has another revision, or no limit
+  };
+  Code code = Code::kDone;
+  uint64_t evicted_keys = 0;
+  int64_t reached_ms = 0;  // as in exec::Evictions
+};
+std::string EncodeLimitResult(const LimitResult& result);
+absl::StatusOr<LimitResult> DecodeLimitResult(std::string_view bytes);
+
+}  // namespace kdb::kv
