@@ -3,9 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "pkg/testing/engine/memory_engine.h"
+#include "pkg/server/applying_node_test.h"
 #include "pkg/testing/fake_clock.h"
-#include "pkg/testing/idle_raft_node.h"
 #include "pkg/testing/sim_loop.h"
 
 namespace kdb::server {
@@ -14,39 +13,6 @@ namespace {
 using kv::EntryKind;
 
 constexpr size_t kLeadersOpMemory = 2 << 20;
-
-// A group of one member. It applies each proposal at once, and answers a moment later.
-class ApplyingNode final : public testing::IdleRaftNode {
- public:
-  explicit ApplyingNode(testing::SimLoop& loop) : loop_(loop) {
-    catalog::BirthCertificate birth;
-    birth.set_gid(1);
-    birth.add_hash_seed(1);
-    birth.add_hash_seed(2);
-    birth.add_members()->set_id(1);
-    state = kv::ShardState::Open({}, birth, *engine_, metrics_).value();
-  }
-
-  void ProposeInTerm(raft::Term term, Payload data, raftnode::ProposeDone done) override {
-    raftnode::CommittedEntry committed;
-    committed.entry = {.index = state->applied().index + 1, .term = term, .data = data};
-    std::vector<Payload> results;
-    EXPECT_TRUE(state->Apply({&committed, 1}, &results).ok());
-    EXPECT_TRUE(state->Commit().ok());
-    log.emplace_back(data, results.at(0));
-    loop_.After(std::chrono::milliseconds(1),
-                [done = std::move(done), result = results.at(0)]() mutable { done(result); });
-  }
-
- private:
-  testing::SimLoop& loop_;
-  const std::unique_ptr<storage::Engine> engine_ = storage::NewMemoryEngine();
-  obs::Registry metrics_;
-
- public:
-  std::unique_ptr<kv::ShardState> state;
-  std::vector<std::pair<Payload, Payload>> log;  // entries and their results
-};
 
 class LeaderExpiryTest : public ::testing::Test {
  protected:

@@ -19,6 +19,7 @@
 #include "pkg/redis/subscriber_counts.h"
 #include "pkg/redis/table/internal_commands.h"
 #include "pkg/server/backup_source.h"
+#include "pkg/server/limits/limit_keeper.h"
 #include "pkg/server/loans/ends_loans.h"
 #include "pkg/wire/batch.h"
 #include "pkg/wire/loan.h"
@@ -119,6 +120,17 @@ absl::Status KvReplica::Open(const catalog::BirthCertificate& birth) {
   backups_ = std::make_unique<BackupSource>(BackupSource::Parts{
       birth.gid(), node(), *state_, proposer_, env_.executors, env_.clock, env_.metrics, fenced()});
   expiry_->Start();
+  if (options_.limits_thread != nullptr) {
+    limits_ = std::make_unique<LimitKeeper>(
+        LimitKeeper::Parts{.state = *state_,
+                           .op_memory = options_.shard.local.op_memory,
+                           .proposer = proposer_,
+                           .executor = *options_.limits_thread,
+                           .clock = env_.clock,
+                           .metrics = env_.metrics,
+                           .leads = [this] { return SettledTerm() != 0; },
+                           .on_fatal = [this](const absl::Status& s) { OnFatal(s); }});
+  }
   look_at_levels_ = std::make_unique<Periodic>(
       env_.executors.background, member::LevelWatch::kLookEvery, [this] { levels_->Look(); });
   look_at_digests_ = std::make_unique<Periodic>(
@@ -195,6 +207,7 @@ void KvReplica::ProposeHash(const std::optional<raft::StateHash>& verdict,
 KvReplica::~KvReplica() {
   if (backups_ != nullptr) backups_->Close();
   if (expiry_ != nullptr) expiry_->Stop();
+  if (limits_ != nullptr) limits_->Stop();
   look_at_digests_.reset();
   if (look_at_levels_ != nullptr) {
     look_at_levels_.reset();

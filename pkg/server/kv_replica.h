@@ -41,6 +41,7 @@ class Prefetcher;
 namespace kdb::server {
 
 class BackupSource;
+class LimitKeeper;
 
 struct KvReplicaOptions {
   raftnode::Options raft;
@@ -54,6 +55,9 @@ struct KvReplicaOptions {
   // The engine's gauge, and threads that prefetch while it says slow. They outlive the replica.
   storage::DiskGauge* disk = nullptr;
   std::vector<Executor*> prefetch_threads = {};
+  // Measures the databases that have a limit; without it, none may have one. It outlives the
+  // replica.
+  Executor* limits_thread = nullptr;
 };
 
 // Thread-safe.
@@ -88,6 +92,7 @@ class KvReplica final : public member::Replica, public MoveSource {
   void OwnSlots(const kv::OwnSlots& own, absl::AnyInvocable<void(absl::Status)> done);
 
   BackupSource& backups() { return *backups_; }
+  Proposer& proposer() { return proposer_; }
 
   // Takes this member's cordon, and the moves that may still begin, from the catalog.
   void FollowCatalog(const catalog::Catalog& catalog);
@@ -176,6 +181,7 @@ class KvReplica final : public member::Replica, public MoveSource {
   std::unique_ptr<kv::ShardState> state_;
   std::unique_ptr<kv::Prefetcher> prefetcher_;  // null without threads
   std::unique_ptr<Expiry> expiry_;
+  std::unique_ptr<LimitKeeper> limits_;  // null without a thread
   std::unique_ptr<member::LevelWatch> levels_;
   std::unique_ptr<Periodic> look_at_levels_;
   std::unique_ptr<hashcheck::DigestCheck> digests_;

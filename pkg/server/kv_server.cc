@@ -101,9 +101,9 @@ absl::Status KvServer::Open() {
   KDB_RETURN_IF_ERROR(ServeProbes());
   auto commands = [this](auto connection) { return commands_.Open(std::move(connection)); };
   auto pubsub = [this](auto connection) { return pubsub_.Open(std::move(connection)); };
-  KDB_RETURN_IF_ERROR(
-      Listen({&admin_service_, &backup_service_, &copies_service_, &gossip_.service()},
-             {{net::Service::kCommands, commands}, {net::Service::kPubsub, pubsub}}));
+  KDB_RETURN_IF_ERROR(Listen(
+      {&admin_service_, &backup_service_, &copies_service_, &limits_service_, &gossip_.service()},
+      {{net::Service::kCommands, commands}, {net::Service::kPubsub, pubsub}}));
   KDB_RETURN_IF_ERROR(StartIfBorn());
   StartMetaClients();
   return absl::OkStatus();
@@ -158,7 +158,8 @@ absl::StatusOr<std::unique_ptr<member::Replica>> KvServer::StartReplica(
                                    .broker = &pubsub_,
                                    .max_reply_bytes = options_.max_in_flight_bytes,
                                    .disk = &disk_gauge_,
-                                   .prefetch_threads = Borrowed(prefetch_threads_)},
+                                   .prefetch_threads = Borrowed(prefetch_threads_),
+                                   .limits_thread = limits_thread_.get()},
                                   *identity.birth, id, with_commands, Borrowed(readers_));
   if (replica.ok())
     (*replica)->group().OnFencedPeer([this] { copies_service_.FollowFencedPeer(); });

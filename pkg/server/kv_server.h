@@ -20,6 +20,7 @@
 #include "pkg/server/command_stream.h"
 #include "pkg/server/copies/copies_service.h"
 #include "pkg/server/kv_replica.h"
+#include "pkg/server/limits/limits_service.h"
 #include "pkg/server/moves/mover_thread.h"
 #include "pkg/server/weights/weigher.h"
 
@@ -73,6 +74,7 @@ class KvServer final : public member::MemberServer {
   CatalogCache catalog_;
   AdminService admin_service_;
   BackupService backup_service_;
+  LimitsService limits_service_{host()};
   CommandService commands_;
   pubsub::BrokerServer pubsub_;
   std::vector<std::unique_ptr<Executor>> readers_;
@@ -82,6 +84,7 @@ class KvServer final : public member::MemberServer {
   Weigher weigher_{env().clock, load_, env().metrics};  // these two are used on reporter_
   bool weighing_fails_ = false;
   const std::unique_ptr<Executor> buffer_writer_ = NewThreadExecutor("write-buffer");
+  const std::unique_ptr<Executor> limits_thread_ = NewThreadExecutor("limits");
 
   std::unique_ptr<rpc::MetaClient> meta_;
   const std::unique_ptr<Executor> reporter_ = NewThreadExecutor("report");

@@ -1,0 +1,212 @@
+#include "pkg/server/limits/limit_keeper.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "pkg/base/shortage.h"
+#include "pkg/base/status.h"
+#include "pkg/server/limits/limit_metrics.h"
+#include "pkg/shard/database.h"
+
+namespace kdb::server {
+namespace {
+
+constexpr std::chrono::milliseconds kBusyLimitTick{3};
+constexpr std::chrono::milliseconds kIdleLimitTick{50};
+constexpr std::chrono::milliseconds kRestAfterRefusal{10};
+// These two hold while a database is far from its limit.
+constexpr std::chrono::milliseconds kMeasureSizeEvery{100};
+constexpr std::chrono::seconds kLogSizeEvery{1};
+// The first entry waits this long for the count, which may find a key larger than the limit.
+constexpr std::chrono::milliseconds kPatienceForCount{500};
+constexpr std::chrono::seconds kLongestWaitOfWriters{2};
+constexpr uint64_t kCountedBytesPerTick = 1 << 20;
+constexpr size_t kMostEvictionBytes = 4 << 20;
+// A cache evicts after this many unmeasured bytes, or at the next regular measurement. So a slow
+// writer does not pay an entry for each write, and a step is short for the other databases.
+constexpr uint64_t kWrittenBytesPerEviction = 64 << 10;
+
+// Whether writers wait, or soon will.
+bool IsShortOfAllowance(const exec::DatabaseLimit& limit) {
+  return !limit.full && limit.unmeasured_bytes >= limit.allowance() / 4;
+}
+
+bool NeedsMeasurement(const exec::DatabaseLimit& limit, bool expiry_held) {
+  if (IsShortOfAllowance(limit)) return true;
+  if (limit.used_bytes + limit.unmeasured_bytes <= limit.max_bytes) return false;
+  if (!limit.evicts || expiry_held) return !limit.full;
+  return limit.exceeded() || limit.unmeasured_bytes >= kWrittenBytesPerEviction;
+}
+
+// The entry stops at the limit, so a generous number costs only a longer list of names.
+uint64_t KeysToEvict(uint64_t used_bytes, const exec::DatabaseRecord& record) {
+  constexpr uint64_t kSpareKeys = 64;
+  const uint64_t mean = used_bytes / std::max<uint64_t>(record.keys, 1) + 1;
+  return 2 * ((used_bytes - record.limit.max_bytes) / mean) + kSpareKeys;
+}
+
+}  // namespace
+
+// Lets eviction go on through the expiry index. With different times to live, a step from the start
+// passes the tombstones of all earlier steps. But new keys may expire earlier, so the sweep begins
+// again after an eighth of the keys, or after a second.
+class ExpirySweep {
+ public:
+  int64_t NextFromMs(Clock::Duration now, uint64_t keys) {
+    if (now >= ends_ || evicted_ >= keys / 8) {
+      ends_ = now + std::chrono::seconds(1);
+      evicted_ = 0;
+      reached_ms_ = 0;
+    }
+    return reached_ms_;
+  }
+  void Note(const kv::LimitResult& result) {
+    evicted_ += result.evicted_keys;
+    if (result.evicted_keys > 0) reached_ms_ = result.reached_ms;
+  }
+
+ private:
+  Clock::Duration ends_{};
+  uint64_t evicted_ = 0;
+  int64_t reached_ms_ = 0;
+};
+
+struct LimitKeeper::Database {
+  Database(const Parts& parts, uint8_t number, uint64_t epoch)
+      : number(number),
+        epoch(epoch),
+        meter(number, parts.state.changed_keys()),
+        metrics(parts.metrics, number),
+        began(parts.clock.Monotonic()) {}
+
+  const uint8_t number;
+  const uint64_t epoch;  // of its slot
+  kv::DatabaseMeter meter;
+  LimitMetrics metrics;
+  const Clock::Duration began;
+  Clock::Duration had_allowance = began;
+  Clock::Duration measure_at = began;
+  Clock::Duration log_at = began;
+  // A result comes before its changes are visible. Until then, the record still has this revision.
+  uint64_t replaced_revision = 0;
+  // It doubles while steps end at their number of keys: the victims are smaller than the mean.
+  uint64_t least_keys = 0;
+  ExpirySweep sweep;
+};
+
+LimitKeeper::LimitKeeper(const Parts& parts) : parts_(parts), tasks_(parts.executor) {
+  tasks_.Post([this] { Tick(); });
+}
+
+LimitKeeper::~LimitKeeper() { Stop(); }
+
+void LimitKeeper::Tick() {
+  Look();
+  const bool busy = parts_.clock.Monotonic() < busy_until_;
+  tasks_.PostAfter(busy ? kBusyLimitTick : kIdleLimitTick, [this] { Tick(); });
+}
+
+void LimitKeeper::Look() {
+  const bool keeps = parts_.state.stats().limited.any() && parts_.leads();
+  const absl::Status status = keeps ? LookAtAll() : absl::OkStatus();
+  if (!keeps || !status.ok()) databases_ = {};
+  if (!status.ok() && !IsShortage(status)) parts_.on_fatal(status);
+}
+
+absl::Status LimitKeeper::LookAtAll() {
+  const redis::DatabaseSet limited = parts_.state.stats().limited;
+  KDB_ASSIGN_OR_RETURN(kv::ShardState::View newest, parts_.state.NewView());
+  const View view = std::make_shared<kv::ShardState::View>(std::move(newest));
+  for (uint8_t number = 1; number < redis::kDatabases; ++number) {
+    const kv::SlotRecord& slot = view->ownership->records[shard::SlotOfDatabase(number)];
+    std::unique_ptr<Database>& database = databases_[number];
+    const bool keeps = limited[number] && slot.held();
+    if (database != nullptr && (!keeps || database->epoch != slot.epoch)) database.reset();
+    if (!keeps) continue;
+    if (database == nullptr) database = std::make_unique<Database>(parts_, number, slot.epoch);
+    KDB_RETURN_IF_ERROR(LookAt(*database, view));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status LimitKeeper::LookAt(Database& database, const View& view) {
+  const Clock::Duration now = parts_.clock.Monotonic();
+  KDB_ASSIGN_OR_RETURN(const auto record, exec::DatabaseRecordOf(*view->snapshot, database.number));
+  const exec::DatabaseLimit& limit = record.limit;
+  kv::DatabaseMeter& meter = database.meter;
+  database.metrics.Show(limit);
+  if (limit.allowance() > 0) database.had_allowance = now;
+  const bool held = view->hold.Holds(parts_.proposer.NowMs());
+  const bool urgent = meter.counting() || NeedsMeasurement(limit, held);
+  if (urgent || limit.unmeasured_bytes > 0) busy_until_ = now + kMeasureSizeEvery;
+  const bool may_log = !logging_[database.number] && limit.max_bytes != 0 &&
+                       limit.revision != database.replaced_revision &&
+                       view->ownership->owned[shard::SlotOfDatabase(database.number)];
+  if (!(urgent && may_log) && now < database.measure_at) return absl::OkStatus();
+  database.measure_at = now + kMeasureSizeEvery;
+  KDB_RETURN_IF_ERROR(meter.Advance({view, view->snapshot.get()}));
+  KDB_RETURN_IF_ERROR(meter.Count(kCountedBytesPerTick));
+  const bool too_early = meter.counting() && now < database.began + kPatienceForCount;
+  if (!may_log || !meter.ready() || too_early) return absl::OkStatus();
+  if (const auto measurement = Judge(database, record, held)) Log(database, *measurement);
+  return absl::OkStatus();
+}
+
+std::optional<kv::Measurement> LimitKeeper::Judge(Database& database,
+                                                  const exec::DatabaseRecord& record,
+                                                  bool expiry_held) const {
+  const Clock::Duration now = parts_.clock.Monotonic();
+  const exec::DatabaseLimit& limit = record.limit;
+  const uint64_t used = database.meter.bytes();
+  kv::Measurement measurement{
+      .database = database.number,
+      .revision = limit.revision,
+      .unmeasured_bytes = limit.unmeasured_bytes,
+      .used_bytes = used,
+      .overdue = limit.full || now - database.had_allowance >= kLongestWaitOfWriters};
+  const bool exceeded = used > limit.max_bytes;
+  if (exceeded && limit.evicts && !expiry_held) {
+    const uint64_t keys = std::max(KeysToEvict(used, record), database.least_keys);
+    measurement.eviction = {.max_keys = std::min<uint64_t>(keys, kv::kMaxExpireKeys),
+                            .budget_bytes = std::min(parts_.op_memory, kMostEvictionBytes),
+                            .oversized = database.meter.KeyAbove(limit.max_bytes),
+                            .from_ms = database.sweep.NextFromMs(now, record.keys)};
+    return measurement;
+  }
+  const bool differs = used != limit.used_bytes || limit.unmeasured_bytes > 0;
+  const bool due = IsShortOfAllowance(limit) || now >= database.log_at;
+  if (exceeded != limit.full || (differs && due)) return measurement;
+  return std::nullopt;
+}
+
+// After an error, as when leadership is lost, the leader of that time measures again.
+void LimitKeeper::Log(Database& database, const kv::Measurement& measurement) {
+  logging_.set(database.number);
+  database.log_at = parts_.clock.Monotonic() + kLogSizeEvery;
+  auto done = [this, number = database.number, revision = measurement.revision,
+               max_keys = measurement.eviction.max_keys,
+               &counter = database.metrics.evicted()](const absl::StatusOr<Payload>& bytes) {
+    const auto result = bytes.ok() ? kv::DecodeLimitResult(bytes->view()) : bytes.status();
+    if (!result.ok() || result->code != kv::LimitResult::Code::kDone) {
+      // The entry may have claimed the slot, and only the next one releases it.
+      return tasks_.PostAfter(kRestAfterRefusal, [this, number] {
+        logging_.reset(number);
+        if (Database* kept = databases_[number].get()) kept->log_at = kept->measure_at = {};
+      });
+    }
+    counter.Increment(static_cast<double>(result->evicted_keys));
+    const uint64_t least_keys = result->evicted_keys == max_keys ? 2 * max_keys : 0;
+    tasks_.Post([this, number, revision, least_keys, step = *result] {
+      logging_.reset(number);
+      if (databases_[number] == nullptr) return;
+      databases_[number]->replaced_revision = revision;
+      databases_[number]->least_keys = least_keys;
+      databases_[number]->sweep.Note(step);
+    });
+  };
+  parts_.proposer.Propose(kv::EntryKind::kMeasurement, kv::EncodeMeasurement(measurement),
+                          std::move(done));
+}
+
+}  // namespace kdb::server
