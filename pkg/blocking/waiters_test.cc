@@ -288,6 +288,14 @@ TEST_F(ExpiringPopsTest, AKeyThatIsPutBackKeepsItsTimeToLive) {
   EXPECT_THAT(Sent(), ElementsAre(::testing::MatchesRegex("eval .* 1 q 5000 lpush job")));
 }
 
+TEST_F(ExpiringPopsTest, AFullDatabaseStillGetsTheElementBack) {
+  Block(1, "blpop q 0");
+  waiters_.Cancel(1);
+  Answer(std::string("*2\r\n:5000\r\n") + kJob);
+  Answer("-OOM database 1 is full\r\n");
+  EXPECT_THAT(Sent(), ElementsAre("kdb.putback 5000 lpush q job"));
+}
+
 TEST_F(ExpiringPopsTest, AKeyWithoutATimeToLiveGetsNone) {
   Block(1, "blpop q 0");
   waiters_.Cancel(1);

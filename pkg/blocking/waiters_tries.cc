@@ -6,6 +6,7 @@
 #include "pkg/blocking/probes.h"
 #include "pkg/blocking/waiters.h"
 #include "pkg/redis/databases.h"
+#include "pkg/redis/table/limit_rows.h"
 #include "pkg/shard/database.h"
 
 namespace kdb::blocking {
@@ -440,21 +441,36 @@ void Waiters::OnTimeout(Waiter& waiter, std::string reply, routing::ReplyKind ki
   parts_.executor.PostAfter(pause, Guarded(std::move(retry)));
 }
 
+// Older groups do not know kdb.putback. So it is sent only to one that says its database is full.
 void Waiters::PutBack(const Request& request, std::string_view reply) {
   std::vector<std::string> args = request.Undo(reply);
   if (args.empty() || *self_ == nullptr) return;
+  std::vector<std::string> if_full = {std::string(redis::kKdbPutBack.name), "-1"};
+  if_full.insert(if_full.end(), args.begin(), args.end());
+  if (const std::optional<Clock::Duration> expiry = request.expiry()) {
+    const auto left =
+        std::chrono::ceil<std::chrono::milliseconds>(*expiry - parts_.clock.Monotonic());
+    if_full[1] = std::to_string(std::max<int64_t>(left.count(), 0));
+    args = UndoWithExpiry(std::move(args), left);
+  }
+  SendPutBack(*redis::FindCommand(args[0]), args, request.mode(), std::move(if_full));
+}
+
+void Waiters::SendPutBack(const redis::Command& command, const std::vector<std::string>& args,
+                          routing::ClientMode mode, std::vector<std::string> if_full) {
   auto order = std::make_unique<routing::ClientHandle>();
   routing::ClientHandle& client = *order;
-  auto done = [self = self_, order = std::move(order)](const std::string& result) {
+  auto done = [self = self_, order = std::move(order), database = mode.database,
+               if_full = std::move(if_full)](const routing::Reply& reply) {
     if (*self == nullptr) return;
-    (result.starts_with('-') ? (*self)->put_back_failures_ : (*self)->put_back_).Increment();
+    if (reply.is_error() && reply.error_text().starts_with(redis::kDatabaseFull) &&
+        !if_full.empty()) {
+      return (*self)->SendPutBack(redis::kKdbPutBack, if_full, {resp::Version::kResp2, database},
+                                  {});
+    }
+    (reply.is_error() ? (*self)->put_back_failures_ : (*self)->put_back_).Increment();
   };
-  if (const std::optional<Clock::Duration> expiry = request.expiry()) {
-    const Clock::Duration left = *expiry - parts_.clock.Monotonic();
-    args = UndoWithExpiry(std::move(args), std::chrono::ceil<std::chrono::milliseconds>(left));
-  }
-  parts_.shards.Submit(*redis::FindCommand(args[0]), Views(args), request.mode(), client,
-                       std::move(done));
+  parts_.shards.Submit(command, Views(args), mode, client, std::move(done));
 }
 
 }  // namespace kdb::blocking
