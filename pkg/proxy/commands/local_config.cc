@@ -14,6 +14,7 @@
 #include "pkg/base/status.h"
 #include "pkg/proxy/commands/local_command.h"
 #include "pkg/proxy/commands/local_hold.h"
+#include "pkg/proxy/commands/local_limit.h"
 #include "pkg/redis/event_classes.h"
 #include "pkg/redis/parse.h"
 #include "pkg/redis/table/hold_rows.h"
@@ -39,6 +40,9 @@ std::string Fixed(const ProxyContext&) {
 // Every shard group stores these two.
 constexpr std::string_view kEvents = "notify-keyspace-events";
 constexpr std::string_view kExpiryHold = "expiry-hold";
+// These two are those of the client's database. The table has the values of database 0.
+constexpr std::string_view kMaxMemory = "maxmemory";
+constexpr std::string_view kMaxMemoryPolicy = "maxmemory-policy";
 
 constexpr char kEmpty[] = "";
 constexpr char kZero[] = "0";
@@ -105,8 +109,7 @@ std::string CheckHold(const ProxyContext&, std::string_view value) {
   return SetInteger(value, 0, redis::kMaxHoldSeconds, [](int64_t) {});
 }
 
-// By name. Values that tools expect are what ERaftKDB is like: everything is logged and synced,
-// nothing is evicted.
+// By name. Values that tools expect are what ERaftKDB is like: everything is logged and synced.
 constexpr Parameter kParameters[] = {
     {"appendfsync", Fixed<kAlways>},
     {"appendonly", Fixed<kYes>},
@@ -114,8 +117,8 @@ constexpr Parameter kParameters[] = {
     {kExpiryHold, nullptr, CheckHold},
     {"latency-monitor-threshold", SpikeThreshold, SetSpikeThreshold},
     {"maxclients", MaxClients, SetMaxClients},
-    {"maxmemory", Fixed<kZero>},
-    {"maxmemory-policy", Fixed<kNoEviction>},
+    {kMaxMemory, Fixed<kZero>},
+    {kMaxMemoryPolicy, Fixed<kNoEviction>},
     {kEvents, nullptr, CheckEvents},
     {"port", Port},
     {"proto-max-bulk-len", MaxBulk},
@@ -162,6 +165,14 @@ absl::StatusOr<std::string> HoldOf(const routing::GroupReplies& replies) {
   return std::to_string(hold.seconds);
 }
 
+bool IsOfLimit(std::string_view name) { return name == kMaxMemory || name == kMaxMemoryPolicy; }
+
+absl::StatusOr<std::string> LimitValue(std::string_view name,
+                                       const absl::StatusOr<LimitSummary>& limit) {
+  if (!limit.ok()) return limit.status();
+  return name == kMaxMemory ? std::to_string(limit->max_bytes) : std::string(limit->policy());
+}
+
 // CONFIG GET while it waits for the shard groups. Their answers share it, and the last one ends it.
 struct PendingValues {
   Values values;
@@ -194,12 +205,19 @@ void ConfigGet(LocalCall& call) {
     };
     if (std::ranges::none_of(call.args.subspan(2), matches)) continue;
     values.emplace_back(p.name, p.get == nullptr ? std::string() : p.get(call.proxy));
-    if (p.get == nullptr) asked.push_back(p.name);
+    if (p.get == nullptr || (IsOfLimit(p.name) && call.client.database != 0))
+      asked.push_back(p.name);
   }
   if (asked.empty()) return WriteValues(values, call.reply);
   auto pending = std::make_shared<PendingValues>(
       PendingValues{std::move(values), call.client.version, call.Later(), asked.size()});
   for (const std::string_view name : asked) {
+    if (IsOfLimit(name)) {
+      AskLimit(call, [pending, name](const absl::StatusOr<LimitSummary>& limit) {
+        pending->Take(name, LimitValue(name, limit));
+      });
+      continue;
+    }
     const redis::Command& question = name == kEvents ? redis::kKdbEvents : redis::kKdbHold;
     call.AskShards(question, {question.name},
                    [pending, name](const routing::GroupReplies& replies) {
@@ -227,7 +245,8 @@ std::string ParseChanges(const ProxyContext& proxy, std::span<const std::string_
                          args[i]);
     }
     // Libraries set what they rely on, such as noeviction. The present value changes nothing.
-    if (p->set == nullptr && !redis::EqualsIgnoreCase(args[i + 1], p->get(proxy))) {
+    if (p->set == nullptr && !IsOfLimit(p->name) &&
+        !redis::EqualsIgnoreCase(args[i + 1], p->get(proxy))) {
       return Failure(args[i], "can't set immutable config");
     }
     bool repeated = std::any_of(changes->begin(), changes->end(),
@@ -240,6 +259,33 @@ std::string ParseChanges(const ProxyContext& proxy, std::span<const std::string_
   return {};
 }
 
+// Returns an error's text unless the limit has the values already.
+std::string CheckLimitValues(const Values& wanted, const absl::StatusOr<LimitSummary>& limit) {
+  for (const auto& [name, value] : wanted) {
+    const absl::StatusOr<std::string> present = LimitValue(name, limit);
+    if (!present.ok()) return std::string(present.status().message());
+    if (redis::EqualsIgnoreCase(value, *present)) continue;
+    return Failure(name, "can't set immutable config; use kdbctl database set");
+  }
+  return {};
+}
+
+// Like LocalCall::Later, but the reply becomes an error unless the database's limit has these
+// values. The command's other changes are made either way.
+LocalCall::Done LaterIfLimitHas(LocalCall& call, const Values& wanted) {
+  // Both answers share it. The second one replies, and an error wins.
+  auto answer = std::make_shared<LocalCall::Done>(
+      [done = call.Later(), first = std::string()](std::string reply) mutable {
+        if (!first.empty()) return done(first.starts_with('-') ? first : reply);
+        first = std::move(reply);
+      });
+  AskLimit(call, [wanted, answer](const absl::StatusOr<LimitSummary>& limit) {
+    const std::string error = CheckLimitValues(wanted, limit);
+    (*answer)(error.empty() ? "+OK\r\n" : fmt::format("-{}\r\n", error));
+  });
+  return [answer](std::string reply) { (*answer)(std::move(reply)); };
+}
+
 // As in Redis 7, every name is checked before anything changes.
 void Set(LocalCall& call) {
   std::span<const std::string_view> args = call.args.subspan(2);
@@ -247,6 +293,18 @@ void Set(LocalCall& call) {
   std::vector<Change> changes;
   if (std::string error = ParseChanges(call.proxy, args, &changes); !error.empty())
     return call.reply.Error(error);
+  Values of_limit;
+  for (const auto& [parameter, value] : changes) {
+    if (IsOfLimit(parameter->name)) of_limit.emplace_back(parameter->name, value);
+  }
+  const bool asks = !of_limit.empty() && call.client.database != 0;
+  // The group answers too late to stop other changes, so only the defaults may come with them.
+  const bool sets = std::ranges::any_of(
+      changes, [](const Change& change) { return change.parameter->set != nullptr; });
+  if (const std::string error = CheckLimitValues(of_limit, LimitSummary());
+      (!asks || sets) && !error.empty()) {
+    return call.reply.Error(error);
+  }
   for (const Change& change : changes) {
     if (change.parameter->set == nullptr) continue;
     std::string why = change.parameter->set(call.proxy, change.value);
@@ -259,8 +317,9 @@ void Set(LocalCall& call) {
     }
     if (change.parameter->name != kEvents) continue;
     return call.TellShards(redis::kKdbSetEvents, {redis::kKdbSetEvents.name, change.value},
-                           call.Later());
+                           asks ? LaterIfLimitHas(call, of_limit) : call.Later());
   }
+  if (asks) return LaterIfLimitHas(call, of_limit)("+OK\r\n");
   call.reply.Ok();
 }
 

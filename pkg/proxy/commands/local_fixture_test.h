@@ -99,6 +99,7 @@ class LocalCommandTest : public ::testing::Test {
   std::vector<std::string> hold_replies_{"*2\r\n:0\r\n:0\r\n"};
   std::deque<std::vector<std::string>> step_replies_;  // to the steps of Shards, in turn
   std::vector<std::string> told_;                      // with TellShards and Shards
+  std::string limit_reply_ = "*4\r\n:0\r\n:0\r\n:0\r\n:0\r\n";
   std::string told_reply_ = "+OK\r\n";
   Passwords open_{"", obs::NullLogger()};
   Passwords* passwords_ = &open_;
@@ -120,6 +121,9 @@ class LocalCommandTest::Call final : public LocalCall {
   Done Later() override {
     deferred_ = true;
     return [&test = test_](std::string reply) { test.later_ = std::move(reply); };
+  }
+  void AskDatabase(const redis::Command& /*asked*/, ShardsDone done) override {
+    done(routing::RepliesOfTexts({test_.limit_reply_}));
   }
   void AskShards(const redis::Command& asked, std::vector<std::string_view> with,
                  ShardsDone done) override {

@@ -21,6 +21,7 @@ struct Facts {
   const CommandUsage& usage;
   const Traffic& rate;
   const ExpiredCounts& expired;
+  const std::optional<LimitSummary>& limit;
 };
 
 struct Section {
@@ -85,6 +86,13 @@ size_t SystemBytes() {
   return static_cast<size_t>(sysconf(_SC_PHYS_PAGES)) * static_cast<size_t>(sysconf(_SC_PAGESIZE));
 }
 
+std::string LimitFields(const std::optional<LimitSummary>& limit) {
+  if (!limit) return {};
+  return fmt::format("maxmemory:{}\r\nmaxmemory_human:{}\r\nmaxmemory_policy:{}\r\n",
+                     limit->max_bytes, Human(limit->max_bytes), limit->policy());
+}
+
+// Tools compare used_memory with maxmemory, so a database with a limit shows its own size there.
 std::string MemorySection(const Facts& facts) {
   rusage usage{};
   getrusage(RUSAGE_SELF, &usage);
@@ -92,19 +100,21 @@ std::string MemorySection(const Facts& facts) {
   size_t used = AllocatedBytes().value_or(resident);
   size_t peak = static_cast<size_t>(usage.ru_maxrss) * 1024;
   size_t system = SystemBytes();
+  const size_t shown = facts.limit && facts.limit->max_bytes != 0 ? facts.limit->used_bytes : used;
   return fmt::format(
       "# Memory\r\nused_memory:{0}\r\nused_memory_human:{1}\r\nused_memory_rss:{8}\r\n"
       "used_memory_rss_human:{9}\r\nused_memory_peak:{2}\r\nused_memory_peak_human:{3}\r\n"
       "total_system_memory:{4}\r\ntotal_system_memory_human:{5}\r\n"
-      "used_memory_scripts:{6}\r\nnumber_of_cached_scripts:{7}\r\nmaxmemory:0\r\n"
-      "maxmemory_human:0B\r\nmaxmemory_policy:noeviction\r\nlazyfree_pending_objects:0\r\n"
+      "used_memory_scripts:{6}\r\nnumber_of_cached_scripts:{7}\r\n{12}"
+      "lazyfree_pending_objects:0\r\n"
       "lazyfreed_objects:0\r\nactive_defrag_running:0\r\nmem_replication_backlog:0\r\n"
       "mem_clients_slaves:0\r\nmem_fragmentation_ratio:{10:.2f}\r\nmem_fragmentation_bytes:{11}\r\n"
       "mem_not_counted_for_evict:0\r\n",
-      used, Human(used), std::max(peak, used), Human(std::max(peak, used)), system, Human(system),
-      facts.proxy.info.scripts.bytes(), facts.proxy.info.scripts.count(), resident, Human(resident),
+      shown, Human(shown), std::max(peak, shown), Human(std::max(peak, shown)), system,
+      Human(system), facts.proxy.info.scripts.bytes(), facts.proxy.info.scripts.count(), resident,
+      Human(resident),
       static_cast<double>(resident) / static_cast<double>(std::max<size_t>(used, 1)),
-      static_cast<int64_t>(resident) - static_cast<int64_t>(used));
+      static_cast<int64_t>(resident) - static_cast<int64_t>(used), LimitFields(facts.limit));
 }
 
 // Every acknowledged write is in a synced log, which Redis calls an append-only file. So the data
@@ -139,7 +149,7 @@ std::string ExpiryAndTrackingFields(const Facts& facts) {
              tracking.keys.load(), tracking.items.load(), tracking.prefixes.load());
 }
 
-// Nothing is evicted, forked, defragmented or migrated.
+// Nothing is forked, defragmented or migrated.
 std::string StatsSection(const Facts& facts) {
   const ProxyInfo& info = facts.proxy.info;
   auto kilobytes = [](uint64_t bytes) { return static_cast<double>(bytes) / 1024; };
@@ -148,15 +158,16 @@ std::string StatsSection(const Facts& facts) {
       "instantaneous_ops_per_sec:{}\r\ntotal_net_input_bytes:{}\r\ntotal_net_output_bytes:{}\r\n"
       "instantaneous_input_kbps:{:.2f}\r\ninstantaneous_output_kbps:{:.2f}\r\n"
       "rejected_connections:{}\r\nsync_full:0\r\nsync_partial_ok:0\r\nsync_partial_err:0\r\n"
-      "evicted_keys:0\r\nkeyspace_hits:{}\r\nkeyspace_misses:{}\r\npubsub_channels:{}\r\n"
+      "{}keyspace_hits:{}\r\nkeyspace_misses:{}\r\npubsub_channels:{}\r\n"
       "pubsub_patterns:{}\r\npubsubshard_channels:{}\r\nlatest_fork_usec:0\r\ntotal_forks:0\r\n"
       "active_defrag_hits:0\r\nactive_defrag_misses:0\r\nactive_defrag_key_hits:0\r\n"
       "active_defrag_key_misses:0\r\nmigrate_cached_sockets:0\r\nslave_expires_tracked_keys:0\r\n"
       "total_error_replies:{}\r\n{}",
       info.connections_received.load(), info.commands_processed.load(), facts.rate.commands,
       info.input_bytes.load(), info.output_bytes.load(), kilobytes(facts.rate.received),
-      kilobytes(facts.rate.sent), info.connections_rejected.load(), facts.usage.hits,
-      facts.usage.misses, info.subscribed[0].load(), info.subscribed[1].load(),
+      kilobytes(facts.rate.sent), info.connections_rejected.load(),
+      facts.limit ? fmt::format("evicted_keys:{}\r\n", facts.limit->evicted_keys) : "",
+      facts.usage.hits, facts.usage.misses, info.subscribed[0].load(), info.subscribed[1].load(),
       info.subscribed[2].load(), facts.usage.error_replies, ExpiryAndTrackingFields(facts));
 }
 
@@ -279,10 +290,11 @@ bool InfoWants(const std::vector<std::string>& arguments, std::string_view secti
 }
 
 std::string InfoSections(const ProxyContext& proxy, const UsageTotals& usage,
-                         const std::vector<std::string>& arguments, const ExpiredCounts& expired) {
+                         const std::vector<std::string>& arguments, const ExpiredCounts& expired,
+                         const std::optional<LimitSummary>& limit) {
   const CommandUsage used = usage.Get();
   const Traffic rate = usage.Rate(proxy.clock.Monotonic());
-  const Facts facts{proxy, used, rate, expired};
+  const Facts facts{proxy, used, rate, expired, limit};
   std::string text;
   for (const Section& section : kSections) {
     if (!InfoWants(arguments, section.name)) continue;

@@ -9,6 +9,7 @@
 #include "absl/status/statusor.h"
 #include "pkg/proxy/commands/local_command.h"
 #include "pkg/proxy/commands/local_hold.h"
+#include "pkg/proxy/commands/local_limit.h"
 #include "proto/meta.pb.h"
 
 namespace kdb::proxy {
@@ -25,9 +26,11 @@ struct ExpiredCounts {
 bool InfoWants(const std::vector<std::string>& arguments, std::string_view section);
 // The sections wanted that this process can answer itself, in Redis's order: "#
 // Server\r\nname:value\r\n...", an empty line between two. Counts of commands and bytes are as of a
-// quarter of a second ago at most.
+// quarter of a second ago at most. `limit` is that of the client's database; if it is not known,
+// its fields are left out.
 std::string InfoSections(const ProxyContext& proxy, const UsageTotals& usage,
-                         const std::vector<std::string>& arguments, const ExpiredCounts& expired);
+                         const std::vector<std::string>& arguments, const ExpiredCounts& expired,
+                         const std::optional<LimitSummary>& limit = LimitSummary());
 // Adds up the groups' replies to redis::kKdbExpired. Returns nothing if one of them is an error.
 // A group below kStepLevel counts no fields, and refuses the argument: that is 0.
 std::optional<int64_t> SumOfExpired(const std::vector<std::string>& replies);

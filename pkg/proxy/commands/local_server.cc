@@ -9,6 +9,7 @@
 
 #include "pkg/proxy/commands/local_command.h"
 #include "pkg/proxy/commands/local_info.h"
+#include "pkg/proxy/commands/local_limit.h"
 #include "pkg/redis/command_info.h"
 #include "pkg/redis/parse.h"
 #include "pkg/redis/table/expired_keys.h"
@@ -27,13 +28,14 @@ struct PendingInfo {
   LocalCall::Done done;
   int awaited;
   ExpiredCounts expired = {};
+  std::optional<LimitSummary> limit = {};
   std::string keyspace = {};
   std::string meta = {};
 };
 
 void Arrive(PendingInfo& info) {
   if (--info.awaited > 0) return;
-  std::string text = InfoSections(info.proxy, info.usage, info.sections, info.expired);
+  std::string text = InfoSections(info.proxy, info.usage, info.sections, info.expired, info.limit);
   for (const std::string* section : {&info.keyspace, &info.meta}) {
     if (section->empty()) continue;
     if (!text.empty()) text.append("\r\n");
@@ -53,6 +55,13 @@ void Info(LocalCall& call) {
   const int awaited = 1 + (wants_meta ? 1 : 0) + (wants_keyspace ? 1 : 0) + (wants_stats ? 3 : 0);
   auto info = std::make_shared<PendingInfo>(PendingInfo{
       call.proxy, call.usage, std::move(sections), call.client.version, call.Later(), awaited});
+  if (wants_stats || InfoWants(info->sections, "memory")) {
+    ++info->awaited;
+    AskLimit(call, [info](const absl::StatusOr<LimitSummary>& limit) {
+      if (limit.ok()) info->limit = *limit;
+      Arrive(*info);
+    });
+  }
   call.CollectCounts([info] { Arrive(*info); });
   if (wants_stats) {
     call.AskShards(redis::kKdbExpired, {redis::kKdbExpired.name},

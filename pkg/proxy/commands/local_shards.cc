@@ -24,6 +24,21 @@ void AskAllShards(routing::Router& router, Executor& executor, const redis::Comm
   router.SubmitToAll(command, args, resp::Version::kResp2, /*client=*/nullptr, finish, coverage);
 }
 
+void AskDatabase(routing::Router& router, Executor& executor, const redis::Command& command,
+                 uint8_t database, routing::RepliesDone done) {
+  // As above. The timer ends the client, and so a question that is still open.
+  auto waiting = std::make_shared<routing::RepliesDone>(std::move(done));
+  auto finish = [waiting](routing::Reply reply) {
+    if (auto call = std::exchange(*waiting, nullptr)) call({{std::move(reply.bytes)}, reply.kind});
+  };
+  routing::ClientHandle client;
+  router.Submit(command, {command.name}, {resp::Version::kResp2, database}, client, finish);
+  executor.PostAfter(kShardsPatience, [finish, client = std::move(client)] {
+    finish({"-TIMEOUT the database's shard group did not answer in time\r\n",
+            routing::ReplyKind::kTimeout});
+  });
+}
+
 void AskMeta(CatalogAdmin& catalog, Executor& executor, CatalogAdmin::QueryDone done) {
   // As above; only `executor` looks inside.
   auto waiting = std::make_shared<CatalogAdmin::QueryDone>(std::move(done));

@@ -16,6 +16,9 @@ inline constexpr std::chrono::milliseconds kShardsPatience{500};
 // LocalCall::AskShards. Not thread-safe: on the router's executor.
 void AskAllShards(routing::Router& router, Executor& executor, const redis::Command& command,
                   const std::vector<std::string_view>& args, routing::RepliesDone done);
+// LocalCall::AskDatabase, on the same executor.
+void AskDatabase(routing::Router& router, Executor& executor, const redis::Command& command,
+                 uint8_t database, routing::RepliesDone done);
 // LocalCall::AskMeta. `done` is called on `executor`, from which this is called.
 void AskMeta(CatalogAdmin& catalog, Executor& executor, CatalogAdmin::QueryDone done);
 

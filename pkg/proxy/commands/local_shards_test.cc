@@ -39,6 +39,16 @@ TEST_F(LocalShardsTest, DoesNotWaitForAnElection) {
   EXPECT_EQ(asked_.size(), 1u);
 }
 
+TEST_F(LocalShardsTest, AQuestionForOneDatabaseGetsOneAnswerInTime) {
+  AskDatabase(*router_, *executor_, *redis::FindCommand("dbsize"), 2,
+              [this](std::vector<std::string> replies) { asked_.push_back(std::move(replies)); });
+  RunFor(kShardsPatience + std::chrono::milliseconds(1));
+  ASSERT_EQ(asked_.size(), 1u);
+  EXPECT_TRUE(asked_[0].at(0).starts_with("-TIMEOUT the database's")) << asked_[0][0];
+  RunFor(std::chrono::minutes(1));
+  EXPECT_EQ(asked_.size(), 1u);
+}
+
 TEST_F(LocalShardsTest, DoesNotWaitForMetaEither) {
   ScriptedCatalog catalog;
   catalog.hold = true;

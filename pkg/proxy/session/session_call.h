@@ -37,6 +37,10 @@ class Session::Call final : public LocalCall {
     AskAllShards(session_.thread_.router(), session_.thread_.executor(), asked, with,
                  std::move(done));
   }
+  void AskDatabase(const redis::Command& asked, ShardsDone done) override {
+    proxy::AskDatabase(session_.thread_.router(), session_.thread_.executor(), asked,
+                       client.database, std::move(done));
+  }
   void TellShards(const redis::Command& told, std::vector<std::string_view> with,
                   Done done) override {
     session_.thread_.router().Submit(told, with, session_.info_.version, session_.order_,
