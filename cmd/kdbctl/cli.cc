@@ -64,6 +64,7 @@ Cli::Cli(CLI::App& app) {
   AddRescue(app);
   AddReport(app);
   AddUsers(app);
+  AddDatabases(app);
   AddKv(app);
 }
 

@@ -12,6 +12,7 @@
 #include "pkg/ctl/cluster.h"
 #include "pkg/ctl/demo/demo.h"
 #include "pkg/ctl/kv_commands.h"
+#include "pkg/ctl/limits/database_commands.h"
 #include "pkg/ctl/member_commands.h"
 #include "pkg/ctl/moves/move_commands.h"
 #include "pkg/ctl/report/report.h"
@@ -53,6 +54,7 @@ class Cli {
   CLI::App* AddMemberCommand(CLI::App& member, const std::string& name, const std::string& help,
                              Action action);
   void AddUsers(CLI::App& app);
+  void AddDatabases(CLI::App& app);
   void AddKv(CLI::App& app);
   void AddClusterOption(CLI::App& command);
 
@@ -104,6 +106,8 @@ class Cli {
   std::vector<std::string> user_rules_;
   std::string users_file_;
   bool users_dry_run_ = false;
+  ctl::LimitArgs limit_;
+  std::string limit_unit_;
   std::string key_, value_;
   uint64_t ttl_ms_ = 0;
   ctl::ScanArgs scan_;

@@ -11,8 +11,10 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
 #include "pkg/base/damage.h"
+#include "pkg/base/size_text.h"
 #include "pkg/base/status.h"
 #include "pkg/base/text.h"
+#include "pkg/ctl/limits/limit_text.h"
 #include "pkg/ctl/standalone/directives.h"
 #include "pkg/ctl/standalone/image_variables.h"
 #include "pkg/ctl/standalone/redis_settings.h"
@@ -30,6 +32,9 @@ Options:
   --bind HOST...        Addresses of that port; *: all [127.0.0.1 ::1] (Env:KDB_BIND)
   --password-file FILE  File with the password (Env:KDB_PASSWORD_FILE); or set KDB_PASSWORD
   --maxmemory SIZE      Memory to size the caches for [the container's limit]
+  --database-limit DATABASE SIZE [refuse|evict] [yes]
+                        Limit one of the databases 1 to 15, as in 2 5gb evict; may be repeated.
+                        It is stored, and the size none removes it. yes confirms it for stored keys
   --log-level LEVEL     trace, debug, info, warn or error [info]
   --internal-port PORT  First of the ports on loopback, if they are free (Env:KDB_INTERNAL_PORT)
   --binaries DIR        Directory of the server programs [that of kdbctl]
@@ -53,23 +58,16 @@ absl::StatusOr<uint16_t> ParsePortOf(std::string_view name, const std::string& t
   return static_cast<uint16_t>(port);
 }
 
-// The units are those of Redis.
 absl::StatusOr<uint64_t> ParseMaxMemory(const std::string& text) {
-  static constexpr std::pair<std::string_view, uint64_t> kUnits[] = {
-      {"", 1},          {"b", 1},         {"k", 1000},         {"kb", 1 << 10},
-      {"kib", 1 << 10}, {"m", 1'000'000}, {"mb", 1 << 20},     {"mib", 1 << 20},
-      {"gb", 1 << 30},  {"gib", 1 << 30}, {"g", 1'000'000'000}};
-  const std::string lower = absl::AsciiStrToLower(std::string(Trim(text)));
-  const size_t end = std::min(lower.find_first_not_of("0123456789"), lower.size());
-  uint64_t count = 0;
-  if (absl::SimpleAtoi(lower.substr(0, end), &count)) {
-    for (const auto& [unit, bytes] : kUnits) {
-      if (Trim(std::string_view(lower).substr(end)) == unit && count <= UINT64_MAX / bytes) {
-        return count * bytes;
-      }
-    }
-  }
+  if (absl::StatusOr<uint64_t> bytes = ParseSize(text); bytes.ok()) return bytes;
   return absl::InvalidArgumentError("--maxmemory must be a size such as 256mb or 2gb");
+}
+
+absl::Status AddDatabaseLimit(const std::vector<std::string>& values, StandaloneOptions* options) {
+  const auto change = ParseLimitSetting(fmt::format("{}", fmt::join(values, " ")));
+  if (!change.ok()) return WithContext("--database-limit", change.status());
+  options->limits[change->number()] = *change;
+  return absl::OkStatus();
 }
 
 absl::StatusOr<std::string> ParseLogLevel(const std::string& text) {
@@ -110,7 +108,7 @@ absl::StatusOr<bool> ApplyValue(const std::string& name, const std::string& valu
   } else if (name == "maxmemory") {
     KDB_ASSIGN_OR_RETURN(o->max_memory, ParseMaxMemory(value));
     if (o->max_memory != 0) {
-      o->notes.emplace_back("maxmemory only sizes the caches: no key is ever evicted");
+      o->notes.emplace_back("maxmemory only sizes the caches: to evict keys, use --database-limit");
     }
   } else if (name == "maxclients") {
     uint32_t clients = 0;
@@ -169,6 +167,7 @@ absl::Status ApplyDirective(const Directive& directive, StandaloneOptions* optio
     return absl::InvalidArgumentError(fmt::format(
         "requirepass is inside the value of --{}: write --requirepass as its own argument", name));
   }
+  if (name == "database-limit") return AddDatabaseLimit(values, options);
   if (name == "bind") return SetBind(values, options);
   const absl::StatusOr<bool> applied = ApplyValue(name, values.empty() ? "" : values[0], options);
   if (applied.ok() && !*applied) {

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "proto/limits.pb.h"
 
 namespace kdb::ctl {
 
@@ -38,8 +39,9 @@ struct StandaloneOptions {
   uint16_t internal_port = 0;  // the preferred base of InternalPorts; 0: none
   std::string password;        // of --requirepass
   std::string password_file;
-  uint64_t max_memory = 0;                // bytes; 0: not given
-  std::optional<std::string> key_events;  // of --notify-keyspace-events
+  uint64_t max_memory = 0;                      // bytes; 0: not given
+  std::optional<std::string> key_events;        // of --notify-keyspace-events
+  std::map<uint32_t, limitspb::Change> limits;  // of --database-limit, by database
   std::string log_level = "info";
   std::string binaries;  // directory of the servers' programs; empty: that of kdbctl
   std::vector<std::string> kv_flags;

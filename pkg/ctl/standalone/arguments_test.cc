@@ -41,7 +41,7 @@ TEST(StandaloneArguments, TakeThoseOfRedis) {
   EXPECT_EQ(options->max_memory, 256u << 20);
   EXPECT_EQ(options->log_level, "warn");
   EXPECT_THAT(options->proxy_flags, ElementsAre("--max-clients=50"));
-  EXPECT_THAT(options->notes, ElementsAre(HasSubstr("no key is ever evicted"),
+  EXPECT_THAT(options->notes, ElementsAre(HasSubstr("to evict keys, use --database-limit"),
                                           HasSubstr("appendonly, save have no effect")));
 }
 
@@ -78,6 +78,7 @@ TEST(StandaloneArguments, AreRefusedWithTheCauseButWithoutThePassword) {
       {{"secret"}, "needs one value"},
       {{"--port", "0"}, "from 1 to 65535"},
       {{"--port", "65536"}, "from 1 to 65535"},
+      {{"--database-limit", "0", "1gb"}, "database 0 cannot have a limit"},
       {{"--maxmemory", "99999999999gb"}, "must be a size"},
       {{"--password-file", ""}, "needs a file"},
       {{"--notify-keyspace-events", "secret!"}, "letters such as"},
@@ -117,6 +118,17 @@ TEST(StandaloneArguments, AreFoundInACommandLine) {
   EXPECT_FALSE(StandaloneCommandOf({"kdb-entrypoint", "kdbctl", "--help"}));
   EXPECT_FALSE(StandaloneCommandOf({"kdbctl", "--help"}));
   EXPECT_FALSE(StandaloneCommandOf({}));
+}
+
+TEST(StandaloneLimits, TheLastSettingOfADatabaseCounts) {
+  const auto options = ParseStandaloneArguments(
+      {.args = {"--dir", "d", "--database-limit", "2", "1gb", "evict",
+                "--database-limit=3 2mb evict", "--database-limit", "2 5mb"}},
+      {});
+  ASSERT_TRUE(options.ok()) << options.status();
+  EXPECT_EQ(options->limits.at(2).max_bytes(), 5 << 20);
+  EXPECT_FALSE(options->limits.at(2).evicts());
+  EXPECT_TRUE(options->limits.at(3).evicts());
 }
 
 }  // namespace

@@ -12,6 +12,7 @@
 #include "pkg/base/random.h"
 #include "pkg/base/status.h"
 #include "pkg/ctl/demo/probe.h"
+#include "pkg/shard/database_limit.h"
 #include "pkg/shard/slot.h"
 
 namespace kdb::ctl {
@@ -20,6 +21,7 @@ namespace {
 constexpr uint64_t kOnlyGroup = 1;
 // Short, because a signal is noticed only between calls. All calls may be repeated.
 constexpr std::chrono::milliseconds kFormationCall{2000};
+constexpr std::chrono::seconds kSetLimitCall{30};  // it estimates the size
 
 bool HasMemberAt(const catalog::Group& group, const std::string& address) {
   return std::any_of(group.members().begin(), group.members().end(),
@@ -118,6 +120,30 @@ absl::StatusOr<metapb::UsersReply> Formation::Users() {
     return users.status();
   }));
   return users;
+}
+
+// A server with a full disk may never take the change, and must still start for deletions.
+absl::StatusOr<limitspb::SetReply> Formation::SetLimit(const limitspb::Change& change) {
+  const auto deadline = std::chrono::steady_clock::now() + kSetLimitCall;
+  absl::StatusOr<limitspb::SetReply> reply;
+  KDB_RETURN_IF_ERROR(retry_([&]() -> absl::Status {
+    KDB_ASSIGN_OR_RETURN(const metapb::QueryReply meta, meta_.Query(kFormationCall));
+    reply = limits_.Set(meta.catalog(), change, kSetLimitCall);
+    const bool gives_up =
+        absl::IsResourceExhausted(reply.status()) || std::chrono::steady_clock::now() >= deadline;
+    return gives_up ? absl::OkStatus() : reply.status();
+  }));
+  return reply;
+}
+
+absl::StatusOr<std::vector<limitspb::Database>> Formation::Limits() {
+  KDB_ASSIGN_OR_RETURN(const metapb::QueryReply meta, meta_.Query(kFormationCall));
+  std::vector<limitspb::Database> limited;
+  for (uint32_t number = 1; number <= shard::kLastDatabase; ++number) {
+    KDB_ASSIGN_OR_RETURN(const auto database, limits_.Get(meta.catalog(), number, kFormationCall));
+    if (database.max_bytes() != 0) limited.push_back(database);
+  }
+  return limited;
 }
 
 }  // namespace kdb::ctl

@@ -4,12 +4,14 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "pkg/ctl/standalone/plan.h"
 #include "pkg/rpc/admin_client.h"
+#include "pkg/rpc/limits_client.h"
 #include "pkg/rpc/meta_client.h"
 
 namespace kdb::ctl {
@@ -30,6 +32,9 @@ class Formation {
   // These are valid after Found or Resume.
   const std::string& cluster_id() const { return cluster_id_; }
   absl::StatusOr<metapb::UsersReply> Users();
+  absl::StatusOr<limitspb::SetReply> SetLimit(const limitspb::Change& change);
+  // Returns the databases that have a limit. It tries only once.
+  absl::StatusOr<std::vector<limitspb::Database>> Limits();
 
  private:
   absl::Status AwaitStarted();
@@ -40,6 +45,7 @@ class Formation {
   const Retry retry_;
   rpc::MetaClient meta_;
   rpc::AdminClient admin_;
+  rpc::LimitsClient limits_;
   std::string cluster_id_;
 };
 

@@ -33,7 +33,8 @@ constexpr RedisSettings kNeedlessSettings[] = {
     {"append* save rdb* aof-* auto-aof-* no-appendfsync-on-rewrite stop-writes-on-bgsave-error "
      "shutdown-*",
      "every write is on disk before its reply"},
-    {"maxmemory-* lfu-*", "no key is ever evicted, and data may be larger than memory"},
+    {"maxmemory-* lfu-*",
+     "only --database-limit makes a database evict, and data may be larger than memory"},
     {"protected-mode", "--bind and the password decide which clients get in"},
     {"daemonize supervised pidfile logfile log-* syslog-* always-show-logo set-proc-title "
      "proc-title-template crash-* hide-user-data-from-log",

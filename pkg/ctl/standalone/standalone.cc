@@ -20,6 +20,7 @@
 #include "pkg/base/text.h"
 #include "pkg/ctl/demo/probe.h"
 #include "pkg/ctl/demo/supervisor.h"
+#include "pkg/ctl/limits/limit_text.h"
 #include "pkg/ctl/printable.h"
 #include "pkg/ctl/standalone/client_port.h"
 #include "pkg/ctl/standalone/directory.h"
@@ -213,11 +214,13 @@ class Standalone {
   // The proxy starts last, so a client that can connect can also write.
   absl::Status Start() {
     Formation formation(plan_.ports, [this](auto step) { return Retry(step); });
-    KDB_RETURN_IF_ERROR(dir_->state().formed ? formation.Resume() : formation.Found());
+    const bool resumes = dir_->state().formed;
+    KDB_RETURN_IF_ERROR(resumes ? formation.Resume() : formation.Found());
     KDB_RETURN_IF_ERROR(dir_->MarkFormed());
     KDB_ASSIGN_OR_RETURN(const metapb::UsersReply users, formation.Users());
     KDB_ASSIGN_OR_RETURN(const std::string redefined,
                          CheckDefaultUser(users, !passwords_.empty(), plan_.ports.meta()));
+    KDB_RETURN_IF_ERROR(ApplyLimits(formation));
     supervisor_->Add({plan_.Proxy(formation.cluster_id())});
     const StandaloneHealth::Target target = {
         .ports = plan_.ports,
@@ -233,6 +236,7 @@ class Standalone {
       logger_->warn("writes fail: {}", std::string(health.message()));
       return absl::OkStatus();
     }));
+    if (resumes) LogStoredLimits(formation);
     if (!redefined.empty()) {
       logger_->warn("{}", redefined);
     } else if (!HasPassword()) {
@@ -242,6 +246,37 @@ class Standalone {
     logger_->info("* Ready to accept connections on {}, after {} ms", fmt::join(plan_.listen, " "),
                   (Now() - started_) / std::chrono::milliseconds(1));
     return absl::OkStatus();
+  }
+
+  absl::Status ApplyLimits(Formation& formation) const {
+    for (const auto& [number, change] : plan_.options.limits) {
+      const absl::StatusOr<limitspb::SetReply> reply = formation.SetLimit(change);
+      if (absl::IsCancelled(reply.status())) return reply.status();
+      if (!reply.ok()) {
+        logger_->warn("the limit of database {} stays as it was ({}): use kdbctl database set",
+                      number, std::string(reply.status().message()));
+      } else if (reply->outcome() == limitspb::SetReply::DONE) {
+        logger_->info("{}", DescribeLimit(reply->database()));
+      } else {
+        return absl::FailedPreconditionError(fmt::format(
+            "--database-limit: {}. If you want that, start once with the word yes after its values",
+            reply->reason()));
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  // People may expect that a limit ends with its option.
+  void LogStoredLimits(Formation& formation) const {
+    const auto limited = formation.Limits();
+    if (!limited.ok()) {
+      return logger_->info("cannot list the limits of databases: {}", limited.status().ToString());
+    }
+    for (const limitspb::Database& database : *limited) {
+      if (plan_.options.limits.contains(database.number())) continue;
+      logger_->info("{}; that is stored, and --database-limit {} none removes it",
+                    DescribeLimit(database), database.number());
+    }
   }
 
   // The setting is durable, so a start that cannot repeat it goes on with a warning.
