@@ -137,6 +137,12 @@ absl::StatusOr<uint64_t> WriteRdb(Invocation& run, backup::Repository& repositor
         "server that loads the file drops what is due; kdb-backup restore keeps it",
         rdb.held_keys());
   }
+  for (const int database : rdb.limited_databases()) {
+    run.logger()->warn(
+        "database {} has a limit, which the file drops: set it again after an import. kdb-backup "
+        "restore keeps it",
+        database);
+  }
   return rdb.keys();
 }
 

@@ -40,7 +40,9 @@ absl::Status Uncertain(uint64_t gid, std::string_view why) {
 bool ChangesKeys(const raftpb::Entry& entry) {
   return kv::HasKind(entry.data(), kv::EntryKind::kBatch) ||
          kv::HasKind(entry.data(), kv::EntryKind::kStampedBatch) ||
-         kv::HasKind(entry.data(), kv::EntryKind::kExpireKeys);
+         kv::HasKind(entry.data(), kv::EntryKind::kExpireKeys) ||
+         kv::HasKind(entry.data(), kv::EntryKind::kSetLimit) ||
+         kv::HasKind(entry.data(), kv::EntryKind::kMeasurement);
 }
 
 bool HasSameClaims(const backuppb::GroupMark& one, const backuppb::GroupMark& other) {

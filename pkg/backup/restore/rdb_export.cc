@@ -7,6 +7,7 @@
 
 #include "pkg/base/status.h"
 #include "pkg/exec/dump/key_export.h"
+#include "pkg/exec/keyspace/database.h"
 #include "pkg/exec/keyspace/encoding.h"
 #include "pkg/exec/keyspace/slot_audit.h"
 #include "pkg/exec/scripting/function_store.h"
@@ -55,6 +56,7 @@ class RdbExport::Impl {
   uint64_t keys() const { return keys_; }
   uint64_t expiring_fields() const { return expiring_fields_; }
   uint64_t held_keys() const { return held_keys_; }
+  const std::set<int>& limited_databases() const { return limited_databases_; }
 
  private:
   bool TakesAll() const { return options_.match.empty() || options_.match == "*"; }
@@ -87,6 +89,10 @@ class RdbExport::Impl {
     const std::unique_ptr<storage::Iterator> records = state.NewScan(range.lower, range.upper);
     for (records->SeekToFirst(); records->Valid(); records->Next()) {
       audit.Add(records->key(), records->value());
+      if (exec::IsLimitRecord(records->key(), records->value()) &&
+          options_.databases.TargetOf(shard::DatabaseIn(slot))) {
+        limited_databases_.insert(shard::DatabaseIn(slot));
+      }
       if (IsWantedHead(records->key())) {
         KDB_RETURN_IF_ERROR(AddKey(records->key(), records->value(), out));
       }
@@ -124,6 +130,7 @@ class RdbExport::Impl {
   uint64_t keys_ = 0;
   uint64_t expiring_fields_ = 0;
   uint64_t held_keys_ = 0;
+  std::set<int> limited_databases_;
 };
 
 RdbExport::RdbExport(Sink sink, Options options)
@@ -138,5 +145,6 @@ absl::Status RdbExport::Finish() { return impl_->Finish(); }
 uint64_t RdbExport::keys() const { return impl_->keys(); }
 uint64_t RdbExport::expiring_fields() const { return impl_->expiring_fields(); }
 uint64_t RdbExport::held_keys() const { return impl_->held_keys(); }
+const std::set<int>& RdbExport::limited_databases() const { return impl_->limited_databases(); }
 
 }  // namespace kdb::backup

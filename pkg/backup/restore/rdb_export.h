@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -59,6 +60,8 @@ class RdbExport {
   uint64_t expiring_fields() const;
   // How many of the written keys are due, or have fields that are, while a hold keeps them.
   uint64_t held_keys() const;
+  // The exported databases that have a limit. An RDB file cannot hold it.
+  const std::set<int>& limited_databases() const;
 
  private:
   class Impl;

@@ -10,6 +10,7 @@
 
 #include "absl/strings/str_split.h"
 #include "pkg/base/check.h"
+#include "pkg/exec/keyspace/database.h"
 #include "pkg/exec/scripting/function_store.h"
 #include "pkg/kv/system_records.h"
 #include "pkg/rdb/describe_test.h"
@@ -296,6 +297,21 @@ TEST_F(RdbExportTest, ReturnsTheErrorOfTheSink) {
   EXPECT_EQ(Export(), output_);
   AddCollections(20, std::string(20'000, 'p'));
   EXPECT_EQ(Export(), output_);
+}
+
+TEST_F(RdbExportTest, NamesTheDatabasesWhoseLimitsItDrops) {
+  group_.Run("SET k v", 1);
+  const std::vector<shard::Slot> slots = {shard::SlotOfDatabase(1), shard::SlotOfDatabase(2)};
+  exec::Environment env{.reader = group_.records,
+                        .writer = &group_.records,
+                        .owned = {},
+                        .counts = group_,
+                        .limits = {},
+                        .max_op_bytes = SIZE_MAX};
+  exec::WriteDatabase(env, 2, {.limit = {.max_bytes = 1000}});
+  RdbExport out = Begin({});
+  ASSERT_TRUE(out.AddSlots(group_.records, slots).ok());
+  EXPECT_THAT(out.limited_databases(), ::testing::ElementsAre(2));
 }
 
 }  // namespace
