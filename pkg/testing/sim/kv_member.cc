@@ -70,6 +70,7 @@ absl::StatusOr<std::unique_ptr<member::Replica>> KvMember::StartReplica(
   options.shard.local.known_apply_level = services_.apply_level;
   options.disk = &disk_gauge_;
   options.prefetch_threads = machine().workers();
+  if (world().scenario.limits) options.limits_thread = &machine().thread(SimMachine::kBackground);
   KDB_ASSIGN_OR_RETURN(
       auto replica, server::KvReplica::Start(options, birth_, self_.id, env, machine().workers()));
   replica_ = replica.get();

@@ -5,6 +5,7 @@
 
 #include "pkg/base/status.h"
 #include "pkg/resp/reply_reader.h"
+#include "pkg/shard/database.h"
 #include "pkg/testing/rocks/stepped_engine.h"
 #include "pkg/testing/sim/page_audit.h"
 #include "pkg/testing/sim/slot_watch.h"
@@ -88,10 +89,12 @@ absl::StatusOr<SlotDigests> RestoredCluster::Digests() const {
   return digests;
 }
 
-absl::StatusOr<std::string> RestoredCluster::Read(const std::vector<std::string>& args) const {
+absl::StatusOr<std::string> RestoredCluster::Read(const std::vector<std::string>& args,
+                                                  uint8_t database) const {
   wire::Op op;
   op.commands.emplace_back(args.begin(), args.end());
-  op.slots.push_back(shard::SlotOf(args.at(1)));
+  op.databases = {database};
+  op.slots.push_back(database == 0 ? shard::SlotOf(args.at(1)) : shard::SlotOfDatabase(database));
   wire::BatchBuilder batch;
   batch.AddOp(op);
   const kv::ShardState& state = *groups_[plan_.owners[op.slots[0]] - 1].state;

@@ -26,8 +26,9 @@ class RestoredCluster final : private backup::ImportTarget {
                                                                   const Clock& clock);
 
   absl::StatusOr<SlotDigests> Digests() const;
-  // Runs a read whose only key is its first argument. Returns the reply.
-  absl::StatusOr<std::string> Read(const std::vector<std::string>& args) const;
+  // Runs a read, and returns the reply. In database 0, its only key is its first argument.
+  absl::StatusOr<std::string> Read(const std::vector<std::string>& args,
+                                   uint8_t database = 0) const;
   // Runs GET. Returns nullopt for nil.
   absl::StatusOr<std::optional<std::string>> Get(const std::string& key);
   // Audits all pages, lets every copy lapse, and audits them again. Returns how many partitions had

@@ -160,6 +160,9 @@ struct Scenario {
   // With `rescue`: the run is about machines that return afterwards (returns/returns_run.h).
   bool returns = false;
 
+  // Leaders keep the limits of databases (limits/limit_run_test.cc). It has no text form.
+  bool limits = false;
+
   // These differ only when meta's traffic is measured (traffic.h), and have no text form.
   std::chrono::milliseconds catalog_every{100};  // mean, between a process's looks at the catalog
   int meta_threads = 4;                          // for calls

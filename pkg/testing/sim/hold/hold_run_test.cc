@@ -1,16 +1,14 @@
 // A client holds expiry, and writes keys that are due, while faults go on and slots move.
 // KDB_SEED=n runs one seed, and KDB_SEEDS=n the first n.
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 #include <gtest/gtest.h>
 
 #include <memory>
-#include <optional>
 
 #include "pkg/proxy/commands/local_hold.h"
 #include "pkg/testing/seeds.h"
 #include "pkg/testing/sim/faults.h"
-#include "pkg/testing/sim/queue_user.h"
+#include "pkg/testing/sim/hold/insistent_client_test.h"
 #include "pkg/testing/sim/scaler.h"
 
 namespace kdb::sim {
@@ -23,7 +21,6 @@ constexpr std::string_view kHoldSettings =
     "faults=power-off,kill,partition,weather,break-links,transfer,proxy";
 constexpr int kHeldKeys = 8;
 
-// Every command may be repeated, so it is sent until it is answered.
 class HoldRun {
  public:
   explicit HoldRun(const Scenario& scenario) : world_(scenario, /*print_trace=*/false) {
@@ -37,7 +34,8 @@ class HoldRun {
     for (const auto& members : members_) members->Start();
     for (const auto& proxy : cluster_.proxies()) proxy->Start();
     StartFaults();
-    for (int i = 0; i < kHeldKeys; ++i) Expect({"set", Key("gone", i), "v", "px", "50"}, "+OK\r\n");
+    for (int i = 0; i < kHeldKeys; ++i)
+      client_.Expect({"set", Key("gone", i), "v", "px", "50"}, "+OK\r\n");
     AwaitLateCommands();
     Hold(3600);
     const auto end = world_.loop.Now() + world_.scenario.fault_time;
@@ -51,8 +49,6 @@ class HoldRun {
   uint64_t moved_slots() const { return world_.slots.moved(); }
 
  private:
-  using Submit = std::function<void(routing::Router&, routing::ClientHandle&, routing::ReplyDone)>;
-
   static std::string Key(std::string_view kind, int i) { return fmt::format("{}{}", kind, i); }
 
   void StartFaults() {
@@ -71,15 +67,15 @@ class HoldRun {
   void UseKeys(int i) {
     const std::string text = Key("text", i), hash = Key("hash", i), copy = Key("copy", i);
     if (written_++ < kHeldKeys) {
-      Expect({"set", text, "v", i % 2 == 0 ? "pxat" : "px", "1"}, "+OK\r\n");
-      Expect({"hsetex", hash, "pxat", "1", "fields", "1", "f", "v"}, ":1\r\n");
+      client_.Expect({"set", text, "v", i % 2 == 0 ? "pxat" : "px", "1"}, "+OK\r\n");
+      client_.Expect({"hsetex", hash, "pxat", "1", "fields", "1", "f", "v"}, ":1\r\n");
     } else {
-      Expect({"exists", copy}, ":1\r\n");
+      client_.Expect({"exists", copy}, ":1\r\n");
     }
-    Expect({"copy", text, copy, "replace"}, ":1\r\n");
-    Expect({"copy", Key("gone", i), copy, "replace"}, ":0\r\n");
-    Expect({"hlen", hash}, ":1\r\n");
-    Expect({"exists", Key("gone", i)}, ":0\r\n");
+    client_.Expect({"copy", text, copy, "replace"}, ":1\r\n");
+    client_.Expect({"copy", Key("gone", i), copy, "replace"}, ":0\r\n");
+    client_.Expect({"hlen", hash}, ":1\r\n");
+    client_.Expect({"exists", Key("gone", i)}, ":0\r\n");
     world_.loop.RunFor(std::chrono::milliseconds(50));
   }
 
@@ -87,11 +83,11 @@ class HoldRun {
     scaler_.Stop();
     faults_.Heal(nullptr);
     AwaitLateCommands();
-    for (int i = 0; i < kHeldKeys; ++i) Ask({"persist", Key("text", i)});
+    for (int i = 0; i < kHeldKeys; ++i) client_.Ask({"persist", Key("text", i)});
     Hold(0);
     for (int i = 0; i < kHeldKeys; ++i) {
-      Expect({"exists", Key("text", i)}, ":1\r\n");
-      Expect({"exists", Key("hash", i), Key("copy", i), Key("gone", i)}, ":0\r\n");
+      client_.Expect({"exists", Key("text", i)}, ":1\r\n");
+      client_.Expect({"exists", Key("hash", i), Key("copy", i), Key("gone", i)}, ":0\r\n");
     }
   }
 
@@ -99,7 +95,7 @@ class HoldRun {
   void AwaitLateCommands() { world_.loop.RunFor(2 * world_.scenario.router.deadline); }
 
   void Hold(int64_t seconds) {
-    const std::string reply = Insist(
+    const std::string reply = client_.Insist(
         [seconds](routing::Router& router, routing::ClientHandle& order, routing::ReplyDone done) {
           auto shards = [&router, &order](const redis::Command& command,
                                           const std::vector<std::string_view>& args,
@@ -112,54 +108,13 @@ class HoldRun {
     if (reply != "+OK\r\n") world_.Problem(fmt::format("a hold of {} s got {}", seconds, reply));
   }
 
-  std::string Ask(const Words& args) {
-    return Insist(
-        [args](routing::Router& router, routing::ClientHandle& order, routing::ReplyDone done) {
-          router.Submit(*redis::FindCommand(args[0]), {args.begin(), args.end()},
-                        resp::Version::kResp2, order, std::move(done));
-        });
-  }
-
-  void Expect(const Words& args, std::string_view wanted) {
-    const std::string reply = Ask(args);
-    if (reply != wanted) world_.Problem(fmt::format("{} got {}", fmt::join(args, " "), reply));
-  }
-
-  // An error that lasts for a minute is the reply.
-  std::string Insist(const Submit& submit) {
-    const auto end = world_.loop.Now() + std::chrono::minutes(1);
-    std::string reply = Try(submit);
-    while (reply.starts_with('-') && world_.loop.Now() < end) {
-      world_.loop.RunFor(std::chrono::milliseconds(100));
-      reply = Try(submit);
-    }
-    return reply;
-  }
-
-  std::string Try(const Submit& submit) {
-    SimProxy& proxy = *cluster_.proxies()[++tries_ % cluster_.proxies().size()];
-    if (!proxy.running()) return "-the proxy is down";
-    auto reply = std::make_shared<std::optional<std::string>>();  // the callback may outlive this
-    proxy.executor().Post([&proxy, submit, reply] {
-      auto order = std::make_unique<routing::ClientHandle>();
-      routing::ClientHandle& client = *order;
-      submit(proxy.router(), client,
-             [reply, order = std::move(order)](std::string bytes) { *reply = std::move(bytes); });
-    });
-    auto over = [&, life = proxy.life()] {
-      return reply->has_value() || !proxy.running() || proxy.life() != life;
-    };
-    world_.loop.RunUntil(over, std::chrono::minutes(1));
-    return reply->value_or("-no answer");
-  }
-
   World world_;
   std::vector<std::unique_ptr<MemberChanges>> members_;
   Cluster cluster_{world_};
   std::vector<std::unique_ptr<Client>> clients_;  // none
   Faults faults_{world_, cluster_, members_, clients_};
   Scaler scaler_{world_, cluster_};
-  size_t tries_ = 0;
+  InsistentClient client_{world_, cluster_};
   int written_ = 0;
 };
 
