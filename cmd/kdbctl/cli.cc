@@ -59,6 +59,7 @@ Cli::Cli(CLI::App& app) {
   AddMembers(app);
   AddLeadership(app);
   AddMaintenance(app);
+  AddTop(app);
   AddCompare(app);
   AddRecover(app);
   AddRescue(app);
@@ -303,6 +304,22 @@ void Cli::AddMaintenance(CLI::App& app) {
   level->add_option("level", level_, "Log level")
       ->required()
       ->transform(CLI::IsMember({"trace", "debug", "info", "warn", "error"}, CLI::ignore_case));
+}
+
+void Cli::AddTop(CLI::App& app) {
+  CLI::App* top =
+      Command(app, "top", "Show the size and load of groups, databases and slots, and hot keys",
+              [this] { return ctl::RunTop(ClusterOptions(), top_, terminal_); });
+  AddClusterOption(*top);
+  top->add_flag("--once", top_.once, "Print one page, as with -o json or in a pipe");
+  top->add_option("--interval", top_.interval_s, "Seconds between two pages")
+      ->check(CLI::Range(1, 3600))
+      ->transform(CountOf(std::chrono::seconds(1)))
+      ->capture_default_str();
+  top->add_option("--rows", top_.rows, "Maximum number of slots, and of hot keys")
+      ->check(CLI::Range(1, 1024))
+      ->transform(kDecimal)
+      ->capture_default_str();
 }
 
 void Cli::AddCompare(CLI::App& app) {

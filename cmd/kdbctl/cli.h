@@ -17,6 +17,7 @@
 #include "pkg/ctl/moves/move_commands.h"
 #include "pkg/ctl/report/report.h"
 #include "pkg/ctl/terminal.h"
+#include "pkg/ctl/top/top.h"
 #include "pkg/ctl/user_commands.h"
 #include "pkg/tls/files.h"
 
@@ -44,6 +45,7 @@ class Cli {
   void AddScaling(CLI::App& app);
   void AddNoWaitFlag(CLI::App& command);
   void AddMaintenance(CLI::App& app);
+  void AddTop(CLI::App& app);
   void AddCompare(CLI::App& app);
   void AddRecover(CLI::App& app);
   void AddRescue(CLI::App& app);
@@ -111,6 +113,7 @@ class Cli {
   std::string key_, value_;
   uint64_t ttl_ms_ = 0;
   ctl::ScanArgs scan_;
+  ctl::TopArgs top_;
   ctl::ReportArgs report_;
   std::string admin_;
   std::string kv_servers_;

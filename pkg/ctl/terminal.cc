@@ -10,6 +10,7 @@ namespace kdb::ctl {
 namespace {
 
 constexpr size_t kUsualColumns = 80;
+constexpr size_t kUsualRows = 24;
 
 // A closed pipe must not end a command that has changed the cluster, so the result is not checked.
 void WriteNow(std::FILE* file, std::string_view text) {
@@ -36,6 +37,12 @@ size_t ProcessTerminal::Columns() const {
   winsize size{};
   if (ioctl(STDERR_FILENO, TIOCGWINSZ, &size) != 0) return 0;
   return size.ws_col == 0 ? kUsualColumns : size.ws_col;
+}
+
+size_t ProcessTerminal::Rows() const {
+  winsize size{};
+  if (ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) != 0) return 0;
+  return size.ws_row == 0 ? kUsualRows : size.ws_row;
 }
 
 }  // namespace kdb::ctl

@@ -22,6 +22,8 @@ class Terminal {
   virtual void PrintError(std::string_view text) = 0;
   // The width of standard error; 0 if it cannot redraw a line, like a file or a pipe.
   virtual size_t Columns() const = 0;
+  // The height of standard output; 0 if that is not a screen.
+  virtual size_t Rows() const = 0;
   virtual SteadyTime Now() const = 0;
   // Sleeps. False if the user has pressed Ctrl-C, now or earlier.
   virtual bool Pause(std::chrono::milliseconds time) = 0;
@@ -33,6 +35,7 @@ class ProcessTerminal final : public Terminal {
   void Print(std::string_view text) override;
   void PrintError(std::string_view text) override;
   size_t Columns() const override;
+  size_t Rows() const override;
   SteadyTime Now() const override { return std::chrono::steady_clock::now(); }
   bool Pause(std::chrono::milliseconds time) override { return !WaitForSignal(time); }
 };

@@ -15,6 +15,7 @@ struct FakeTerminal final : public Terminal {
   void Print(std::string_view text) override { out += text; }
   void PrintError(std::string_view text) override { err += text; }
   size_t Columns() const override { return columns; }
+  size_t Rows() const override { return rows; }
   SteadyTime Now() const override { return now; }
   bool Pause(std::chrono::milliseconds time) override {
     now += time * speed;
@@ -23,6 +24,7 @@ struct FakeTerminal final : public Terminal {
 
   std::string out, err;
   size_t columns = 0;
+  size_t rows = 0;
   SteadyTime now;
   int speed = 1;
   int pauses = 100;  // before Ctrl-C
