@@ -121,7 +121,7 @@ def other_dump_encoding(_, ours, theirs):
 
 FIELD_EXPIRY = ("hexpire", "hexpireat", "hexpiretime", "hpersist", "hpexpire", "hpexpireat", "hpexpiretime", "hpttl", "httl")
 NEWEST = ("delex", "delifeq", "digest", "hgetdel", "hgetex", "hsetex", "msetex")
-OURS_ONLY = (b"client|setinfo", b"client|no-touch", b"shardgroup", b"waitaof", b"xackdel", b"xdelex")
+OURS_ONLY = (b"client|setinfo", b"client|no-touch", b"cluster|slot-stats", b"hotkeys", b"shardgroup", b"waitaof", b"xackdel", b"xdelex")
 OURS_ONLY += tuple(row.encode() for row in (*FIELD_EXPIRY, *NEWEST))
 # These rows follow Redis 7.4, which describes them differently.
 CHANGED = (b"blmove", b"blpop", b"brpop", b"brpoplpush", b"bzpopmax", b"bzpopmin", b"sinterstore", b"zrank", b"zrevrank")

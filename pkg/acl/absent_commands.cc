@@ -19,8 +19,8 @@ constexpr std::string_view kAbsentNames =
     "sync tfcall tfcallasync tfunction "
     // Redis 8
     "arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget "
-    "armset arnext arop arring arscan arseek arset cluster|migration cluster|slot-stats "
-    "cluster|syncslots hotkeys increx trimslots vadd vcard vdim vemb vgetattr vinfo "
+    "armset arnext arop arring arscan arseek arset cluster|migration "
+    "cluster|syncslots increx trimslots vadd vcard vdim vemb vgetattr vinfo "
     "vismember vlinks vrandmember vrange vrem vsetattr vsim xcfgset xidmprecord xnack "
     // Valkey 9
     "client|capa client|import-source cluster|cancelslotmigrations cluster|flushslot "

@@ -38,6 +38,8 @@ inline constexpr uint32_t kGuardLevel = 13;
 inline constexpr uint32_t kClockLevel = 13;
 // An op can follow slots, or be confined to its own. Rounds can borrow keys by their prefix.
 inline constexpr uint32_t kOrderLevel = 13;
+// Scripts know the names HOTKEYS and CLUSTER SLOT-STATS.
+inline constexpr uint32_t kWeightLevel = 13;
 // Databases 1 to 15 can have a limit, at which they refuse writes or evict keys.
 inline constexpr uint32_t kLimitLevel = 13;
 

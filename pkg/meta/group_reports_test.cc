@@ -129,5 +129,24 @@ TEST_F(GroupReportsTest, SessionsHoldAnEmptyGroupForAMinute) {
   EXPECT_FALSE(reports_.IsDrained(2));
 }
 
+TEST_F(GroupReportsTest, KeepsWeightsAndTheLastSlotStatsWhileTheGroupReports) {
+  metapb::ReportRequest report = From(1);
+  report.mutable_weight()->add_heavy()->set_slot(5);
+  report.mutable_slot_stats()->add_slots()->set_keys(3);
+  Record(report);
+  report.clear_slot_stats();
+  Record(report);
+  EXPECT_EQ(reports_.Usage(catalog_).at(0).weight().heavy_size(), 1);
+  metapb::ListWeightsReply fresh, late;
+  reports_.FillSlotStats(fresh);
+  EXPECT_EQ(fresh.slot_stats().at(1).slots_size(), 1);
+  loop_.RunFor(2 * GroupReports::kFresh);
+  reports_.FillSlotStats(late);
+  EXPECT_TRUE(late.slot_stats().empty());
+  report.mutable_weight()->add_heavy()->set_slot(1024);
+  Record(report);
+  EXPECT_FALSE(reports_.Usage(catalog_).at(0).has_weight());
+}
+
 }  // namespace
 }  // namespace kdb::meta

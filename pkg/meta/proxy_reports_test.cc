@@ -147,5 +147,27 @@ TEST_F(ProxyReportsTest, BoundsWhatItKeeps) {
   EXPECT_EQ(reply.counts(0).examples_size(), ProxyReports::kMaxExamples);
 }
 
+TEST_F(ProxyReportsTest, SumsTheHotKeysOfRecentReportsByDatabase) {
+  for (const std::string proxy : {"a", "b", "c"}) {
+    metapb::ReportProxyRequest report = From(proxy, 5, 0);
+    report.set_counts_hot_keys(true);
+    metapb::HotKey& hot = *report.add_hot_keys();
+    hot.set_key("k");
+    hot.set_database(proxy == "a" ? 1 : 2);
+    hot.set_commands_per_second(10);
+    report.add_hot_keys()->set_key(std::string(ProxyReports::kMaxText + 1, 'k'));
+    ASSERT_TRUE(reports_.Record(report).ok());
+  }
+  ASSERT_TRUE(reports_.Record(From("older", 5, 0)).ok());
+  metapb::ListWeightsReply fresh, late;
+  reports_.FillHotKeys(fresh);
+  EXPECT_EQ(fresh.ShortDebugString(),
+            "hot_keys { database: 2 key: \"k\" commands_per_second: 20 } "
+            "hot_keys { database: 1 key: \"k\" commands_per_second: 10 } older_proxies: 1");
+  loop_.RunFor(2 * ProxyReports::kHearAllWithin);
+  reports_.FillHotKeys(late);
+  EXPECT_EQ(late.hot_keys_size(), 0);
+}
+
 }  // namespace
 }  // namespace kdb::meta

@@ -53,6 +53,7 @@ class MetaCatalogAdmin final : public CatalogAdmin {
         random_(random),
         meta_(std::make_shared<rpc::MetaClient>(options_, random)),
         queries_(NewThreadExecutor("meta-query")),
+        slot_stats_(NewThreadExecutor("meta-slots")),
         user_edits_(NewThreadExecutor("meta-users")),
         background_(NewThreadExecutor("meta-report")),
         changes_(NewThreadExecutor("meta-change")) {}
@@ -69,6 +70,12 @@ class MetaCatalogAdmin final : public CatalogAdmin {
       }
     }
     done(TooMany());
+  }
+  void ListSlotStats(WeightsDone done) override {
+    if (slot_stats_->Backlog() >= kMaxWaiting) return done(TooMany());
+    slot_stats_->Post([this, done = std::move(done)]() mutable {
+      done(Meta()->ListWeights(/*slot_stats=*/true, query_timeout_));
+    });
   }
   void Join(uint64_t gid, std::vector<std::string> addresses, Done done) override {
     Change(std::move(done), [this, gid, addresses = std::move(addresses)] {
@@ -181,6 +188,7 @@ class MetaCatalogAdmin final : public CatalogAdmin {
   std::vector<QueryDone> asking_ ABSL_GUARDED_BY(mu_);
   // A change may take long; questions do not wait for it.
   std::unique_ptr<Executor> queries_;
+  std::unique_ptr<Executor> slot_stats_;
   std::unique_ptr<Executor> user_edits_;
   std::unique_ptr<Executor> background_;  // reports, and looks at moves
   std::unique_ptr<Executor> changes_;     // ends first: it posts to background_
@@ -190,6 +198,7 @@ class MetaCatalogAdmin final : public CatalogAdmin {
 class NoMeta final : public CatalogAdmin {
  public:
   void Query(QueryDone done) override { done(Unavailable()); }
+  void ListSlotStats(WeightsDone done) override { done(Unavailable()); }
   void Join(uint64_t, std::vector<std::string>, Done done) override { done(Unavailable()); }
   void Leave(uint64_t, Done done) override { done(Unavailable()); }
   void Move(uint64_t, std::vector<uint32_t>, Done done) override { done(Unavailable()); }

@@ -23,10 +23,12 @@ class CatalogAdmin {
   using Done = absl::AnyInvocable<void(absl::Status)>;
   using QueryDone = absl::AnyInvocable<void(absl::StatusOr<metapb::QueryReply>)>;
   using UsersDone = absl::AnyInvocable<void(absl::StatusOr<metapb::UsersReply>)>;
+  using WeightsDone = absl::AnyInvocable<void(absl::StatusOr<metapb::ListWeightsReply>)>;
 
   virtual ~CatalogAdmin() = default;
   // Soon, or not at all: UNAVAILABLE or DEADLINE_EXCEEDED while meta does not answer.
   virtual void Query(QueryDone done) = 0;
+  virtual void ListSlotStats(WeightsDone done) = 0;
   // When the group has a leader.
   virtual void Join(uint64_t gid, std::vector<std::string> addresses, Done done) = 0;
   virtual void Leave(uint64_t gid, Done done) = 0;

@@ -15,6 +15,7 @@ routing::CrossSlotTally CrossSlotTotals::Get() const {
 }
 
 void CrossSlotReporter::Turn(Clock::Duration uptime, const CatalogsInForce& catalogs) {
+  key_rates_.sampler().Relax();
   const bool awaited =
       reported_version_ < catalogs.abandoned_at && catalogs.abandoned_at <= catalogs.version;
   const routing::CrossSlotTally tally = totals_.Get();
@@ -47,6 +48,7 @@ void CrossSlotReporter::Turn(Clock::Duration uptime, const CatalogsInForce& cata
     reported.mutable_prefixes()->Add(pattern.prefixes.begin(), pattern.prefixes.end());
     reported.set_count(pattern.count);
   }
+  key_rates_.FillReport(uptime, request);
   meta_.ReportProxy(std::move(request), [this](const absl::Status& status) { OnAnswer(status); });
 }
 

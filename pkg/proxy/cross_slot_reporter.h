@@ -1,6 +1,7 @@
 // Tells meta which commands of this proxy had keys in several slots. `kdbctl rebalance --dry-run`
 // and the operator read the sums before a cluster gets its second group. `kdbctl rounds` shows
 // the keys of those that ran in rounds. A rescue waits for the catalog version in the report.
+// The report also carries the hot keys.
 #pragma once
 
 #include <atomic>
@@ -12,6 +13,7 @@
 #include "pkg/base/mutex.h"
 #include "pkg/obs/log.h"
 #include "pkg/proxy/catalog_admin.h"
+#include "pkg/proxy/hot_keys/key_rates.h"
 #include "pkg/routing/cross_slot_tally.h"
 
 namespace kdb::proxy {
@@ -41,10 +43,11 @@ class CrossSlotReporter {
 
   // `proxy` differs with every start.
   CrossSlotReporter(std::string proxy, std::string host, const CrossSlotTotals& totals,
-                    CatalogAdmin& meta, obs::Logger logger)
+                    KeyRates& key_rates, CatalogAdmin& meta, obs::Logger logger)
       : proxy_(std::move(proxy)),
         host_(std::move(host)),
         totals_(totals),
+        key_rates_(key_rates),
         meta_(meta),
         logger_(std::move(logger)) {}
 
@@ -59,6 +62,7 @@ class CrossSlotReporter {
   const std::string proxy_;
   const std::string host_;
   const CrossSlotTotals& totals_;
+  KeyRates& key_rates_;
   CatalogAdmin& meta_;
   const obs::Logger logger_;
   int turns_to_wait_ = 0;

@@ -30,7 +30,9 @@ class CrossSlotReporterTest : public ::testing::Test {
   CrossSlotTotals totals_;
   ScriptedCatalog meta_;
   CatalogsInForce catalogs_{.version = 7};
-  CrossSlotReporter reporter_{"p/1", "proxy-0", totals_, meta_, obs::StreamLogger(log_)};
+  KeyRates key_rates_;
+  CrossSlotReporter reporter_{"p/1",      "proxy-0", totals_,
+                              key_rates_, meta_,     obs::StreamLogger(log_)};
 };
 
 TEST_F(CrossSlotReporterTest, ReportsAtOnceAndThenEveryFiveSecondsAllSinceTheStart) {

@@ -12,6 +12,8 @@
 #include "pkg/base/clock.h"
 #include "pkg/proxy/client_pause.h"
 #include "pkg/proxy/diagnostics/slow_log.h"
+#include "pkg/proxy/hot_keys/key_profile.h"
+#include "pkg/proxy/hot_keys/key_rates.h"
 #include "pkg/routing/script_texts.h"
 
 namespace kdb::proxy {
@@ -55,6 +57,8 @@ struct ProxyInfo {
   mutable ClientPause pause;
   mutable std::atomic<size_t> paused_clients{0};
   mutable SlowLog slow_log;
+  mutable KeyRates key_rates;
+  mutable KeyProfile key_profile;
   // CONFIG RESETSTAT sets these to 0.
   mutable std::atomic<uint64_t> connections_received{0};
   mutable std::atomic<uint64_t> connections_rejected{0};

@@ -75,7 +75,7 @@ ProxyServer::ProxyServer(const ProxyOptions& options, const Clock& clock, Random
   info_.deadline = options.deadline;
   info_.started = clock_.Monotonic();
   reporter_.emplace(fmt::format("{}/{}", options.name, info_.run_id), HostName(),
-                    shared_.cross_slots, *catalog_, logger_);
+                    shared_.cross_slots, info_.key_rates, *catalog_, logger_);
 }
 
 absl::Status ProxyServer::Start() {

@@ -37,6 +37,12 @@ absl::StatusOr<uint64_t> Arguments::AtLeast(int64_t least, const char* error) {
   return static_cast<uint64_t>(*value);
 }
 
+absl::StatusOr<uint64_t> Arguments::Between(int64_t least, uint64_t most, const char* error) {
+  KDB_ASSIGN_OR_RETURN(const uint64_t value, AtLeast(least, error));
+  if (value > most) return ClientError(error);
+  return value;
+}
+
 absl::StatusOr<MultiPop> ParseMultiPop(Arguments args, std::string_view first_end,
                                        std::string_view second_end) {
   MultiPop pop;

@@ -33,6 +33,8 @@ class Arguments {
   absl::StatusOr<int64_t> SignedCount();
   // Anything but an integer of at least `least` is `error`.
   absl::StatusOr<uint64_t> AtLeast(int64_t least, const char* error);
+  // The same with an upper bound.
+  absl::StatusOr<uint64_t> Between(int64_t least, uint64_t most, const char* error);
   absl::StatusOr<uint64_t> Count() {
     return AtLeast(0, "ERR value is out of range, must be positive");
   }

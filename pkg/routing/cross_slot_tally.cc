@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "pkg/base/space_saving.h"
 #include "pkg/routing/op_keys.h"
 #include "pkg/routing/shard_op.h"
 
@@ -71,18 +72,10 @@ void CrossSlotTally::CountRound(const ShardOp& op) {
   AddPattern(std::move(pattern));
 }
 
-// The space-saving algorithm: a new pattern replaces the lightest one, and inherits its weight.
 void CrossSlotTally::AddPattern(Pattern more) {
-  for (Pattern& known : patterns_) {
-    if (known.command != more.command || known.prefixes != more.prefixes) continue;
-    known.count += more.count;
-    known.weight += more.weight;
-    return;
-  }
-  if (patterns_.size() < kMaxPatterns) return patterns_.push_back(std::move(more));
-  Pattern& lightest = *std::ranges::min_element(patterns_, {}, &Pattern::weight);
-  more.weight += lightest.weight;
-  lightest = std::move(more);
+  AddToSketch(patterns_, kMaxPatterns, std::move(more), [](const Pattern& a, const Pattern& b) {
+    return a.command == b.command && a.prefixes == b.prefixes;
+  });
 }
 
 void CrossSlotTally::Add(const CrossSlotTally& other) {

@@ -3,11 +3,14 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
 #include "pkg/base/coding.h"
 #include "pkg/base/crc64.h"
 #include "pkg/exec/compare/redis_comparison_test.h"
 #include "pkg/exec/growth.h"
 #include "pkg/exec/scripting/library_set.h"
+#include "pkg/redis/reference_exceptions_test.h"
 
 namespace kdb::exec {
 namespace {
@@ -64,7 +67,9 @@ TEST_F(FunctionComparison, RowsAreAsCommandInfoSays) {
     CompareRow(name);
   for (const char* container : {"function", "cluster"}) {
     for (const redis::Command& row : redis::FindCommand(container)->subcommands) {
-      CompareRow(row.name);
+      const bool is_newer = std::ranges::any_of(
+          redis::kNotInRedis, [&](const auto& newer) { return newer.name == row.name; });
+      if (!is_newer) CompareRow(row.name);
     }
   }
 }

@@ -158,6 +158,7 @@ std::span<const LocalRow> ClusterRows() {
       {"cluster|replicas", InClusterMode<ClusterReplicas>},
       {"cluster|shards", InClusterMode<ClusterShards>},
       {"cluster|slaves", InClusterMode<ClusterReplicas>},
+      {"cluster|slot-stats", InClusterMode<ReplySlotStats>},
       {"cluster|slots", InClusterMode<ClusterSlots>},
       {"readonly", InClusterMode<AcceptClusterHint>},
       {"readwrite", InClusterMode<AcceptClusterHint>},

@@ -16,7 +16,7 @@ std::unordered_map<std::string_view, LocalHandler> AllRows() {
   for (std::span<const LocalRow> rows :
        {ConnectionRows(), CatalogRows(), ClientRows(), ClusterRows(), ConfigRows(), PubsubRows(),
         ReplicationRows(), ServerRows(), ClientControlRows(), DiagnosticRows(), TrackingRows(),
-        AclRows()}) {
+        AclRows(), HotkeysRows()}) {
     for (const LocalRow& row : rows) all.emplace(row.name, row.handler);
   }
   return all;

@@ -148,6 +148,8 @@ LocalHandler FindLocalHandler(std::string_view name);
 void ReplyHelp(LocalCall& call);
 // Replies with the error for a subcommand that has too many arguments.
 void ReplyBadSubcommand(LocalCall& call);
+// Answers CLUSTER SLOT-STATS.
+void ReplySlotStats(LocalCall& call);
 // A line of CLIENT LIST.
 std::string DescribeClient(const ClientInfo& client, Clock::Duration now);
 // Whether Redis has this type of client. `type` is in lower case.
@@ -171,6 +173,7 @@ std::span<const LocalRow> ServerRows();       // local_server.cc
 std::span<const LocalRow> AclRows();            // local_acl.cc
 std::span<const LocalRow> ClientControlRows();  // local_client_control.cc
 std::span<const LocalRow> DiagnosticRows();     // local_diagnostics.cc
+std::span<const LocalRow> HotkeysRows();        // local_hotkeys.cc
 std::span<const LocalRow> TrackingRows();       // local_tracking.cc
 
 }  // namespace kdb::proxy

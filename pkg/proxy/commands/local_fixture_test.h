@@ -31,6 +31,7 @@ class ScriptedCatalog final : public CatalogAdmin {
     if (!hold) return done(reply);
     held = std::move(done);
   }
+  void ListSlotStats(WeightsDone done) override { done(weights); }
   void Join(uint64_t, std::vector<std::string>, Done done) override { done(status); }
   void Leave(uint64_t, Done done) override { done(status); }
   void Move(uint64_t, std::vector<uint32_t>, Done done) override { done(status); }
@@ -44,6 +45,7 @@ class ScriptedCatalog final : public CatalogAdmin {
 
   std::vector<metapb::ReportProxyRequest> reports;
   absl::StatusOr<metapb::QueryReply> reply = metapb::QueryReply();
+  absl::StatusOr<metapb::ListWeightsReply> weights = metapb::ListWeightsReply();
   absl::Status status;
   bool hold = false;
   QueryDone held;

@@ -125,8 +125,12 @@ void Session::Start(const resp::Args& args) {
 }
 
 void Session::Announce(const redis::Command& command, ArgSpan args) {
-  if (thread_.context().info.slow_log.enabled()) PackRequest(command, args, logged_request_);
+  const ProxyInfo& proxy = thread_.context().info;
+  if (proxy.slow_log.enabled()) PackRequest(command, args, logged_request_);
   if (thread_.monitors().wanted()) ShowToMonitors(command, args);
+  key_probe_.OnCommand(
+      {command, args, info_.database, transaction_, request_bytes_, replies_.next()},
+      proxy.key_rates, proxy.key_profile);
   tracking_.OnCommand(command, args, replies_.next(), transaction_);
 }
 
@@ -290,6 +294,9 @@ void Session::Complete(uint64_t number, std::string reply) {
   const Clock::Duration now = thread_.clock().Monotonic();
   thread_.stats().Note(slot.command, slot.began, now, reply);
   NoteDuration(slot, now);
+  if (key_probe_.waits()) {
+    key_probe_.OnReply(number, reply.size(), slot.began, now, thread_.context().info.key_profile);
+  }
   tracking_.OnReply(number, reply);
   if (!slot.silent) thread_.stats().NoteOutput(static_cast<int64_t>(reply.size()));
   replies_.Complete(number, std::move(reply), [this](std::string&& out) {

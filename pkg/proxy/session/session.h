@@ -15,6 +15,7 @@
 #include "pkg/blocking/request.h"
 #include "pkg/net/intake.h"
 #include "pkg/proxy/commands/local_command.h"
+#include "pkg/proxy/hot_keys/key_probe.h"
 #include "pkg/proxy/push/subscriber.h"
 #include "pkg/proxy/session/reply_queue.h"
 #include "pkg/proxy/session/tracking.h"
@@ -91,7 +92,7 @@ class Session {
   using Finish = std::function<void(std::string reply)>;
 
   void Start(const resp::Args& args);
-  // Tells the slow log, the monitors and the client's cache of a command that starts now.
+  // Tells the slow log, monitors, hot keys and the client's cache of a command that starts now.
   void Announce(const redis::Command& command, ArgSpan args);
   // Whether the command has to wait for replies to earlier ones before it starts.
   bool MustWait(const redis::Command& command, ArgSpan args) const;
@@ -189,6 +190,7 @@ class Session {
   ReplyQueue replies_;
   std::string logged_request_;  // of the command that starts now
   Tracking tracking_;
+  KeyProbe key_probe_{info_.id};
   const redis::Command* paused_ = nullptr;               // the command in waiting_, during a pause
   std::shared_ptr<const blocking::Request> blocked_in_;  // shared with the waiters
   std::string blocked_denial_;                           // its reply, if it was ended for that

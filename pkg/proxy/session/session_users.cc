@@ -91,7 +91,8 @@ bool Session::NeedsUsers(const redis::Command& command, ArgSpan args) const {
   return command.route != redis::Route::kProxy ||
          (command.flags & (redis::kAdmin | redis::kPubSub)) != 0 || command.name == "exec" ||
          command.name == "watch" || command.name == "client|tracking" ||
-         command.name == "cluster|getkeysinslot" || command.name == "cluster|countkeysinslot";
+         command.name == "cluster|getkeysinslot" || command.name == "cluster|countkeysinslot" ||
+         command.name == "cluster|slot-stats";
 }
 
 bool Session::UsersMayCome() const {

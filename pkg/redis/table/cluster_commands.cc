@@ -53,6 +53,13 @@ constexpr Command kClusterSubcommands[] = {
         .Tips(kVaries)
         .Deprecated("5.0.0", "`CLUSTER REPLICAS`")
         .Doc("3.0.0", "node-id", "Lists no replicas: clients do not see them"),
+    kCluster.Other("cluster|slot-stats", -4)
+        .Level(kWeightLevel)
+        .Flags(kLoading | kStale)
+        .Tips("nondeterministic_output request_policy:all_shards")
+        .Doc("8.2.0", "SLOTSRANGE first last | ORDERBY metric [LIMIT limit] [ASC | DESC]",
+             "Returns the keys, bytes and processor time of slots",
+             "O(N) with N the number of slots"),
     kCluster.Other("cluster|slots", 2)
         .Level(kStreamLevel)
         .Flags(kLoading | kStale)

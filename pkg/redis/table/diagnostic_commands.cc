@@ -64,7 +64,45 @@ constexpr Command kSlowlogSubcommands[] = {
         .Doc("2.2.12", "", "Empties the slow log", "O(N) with N the number of entries"),
 };
 
+constexpr Command kHotkeysSubcommands[] = {
+    kServer.Other("hotkeys|get", 2)
+        .Level(kWeightLevel)
+        .Flags(kAdmin | kNoScript)
+        .Is(kUsesCounts)
+        .Tips("nondeterministic_output request_policy:special response_policy:special")
+        .Doc("8.6.0", "", "Returns the hottest keys that the user may read"),
+    kServer.Other("hotkeys|help", 2)
+        .Level(kWeightLevel)
+        .Flags(kLoading | kStale)
+        .Doc("8.6.1", "", "Describes the subcommands"),
+    kServer.Other("hotkeys|reset", 2)
+        .Level(kWeightLevel)
+        .Flags(kAdmin | kNoScript)
+        .Is(kUsesCounts)
+        .Tips("request_policy:special")
+        .Doc("8.6.0", "", "Drops the results"),
+    kServer.Other("hotkeys|start", -2)
+        .Level(kWeightLevel)
+        .Flags(kAdmin | kNoScript)
+        .Is(kUsesCounts)
+        .Tips("request_policy:special")
+        .Doc("8.6.0",
+             "METRICS count [CPU] [NET] [COUNT k] [DURATION seconds] [SAMPLE ratio] [SLOTS count "
+             "slot [slot ...]]",
+             "Starts to measure the keys of this proxy's clients"),
+    kServer.Other("hotkeys|stop", 2)
+        .Level(kWeightLevel)
+        .Flags(kAdmin | kNoScript)
+        .Is(kUsesCounts)
+        .Tips("request_policy:special")
+        .Doc("8.6.0", "", "Stops measuring, and keeps the results"),
+};
+
 constexpr Command kDiagnosticCommands[] = {
+    kServer.Other("hotkeys", -2)
+        .Level(kWeightLevel)
+        .With(kHotkeysSubcommands)
+        .Doc("8.6.0", "", "Commands about hot keys", "Depends on the subcommand"),
     kServer.Other("latency", -2)
         .Level(kMoveLevel)
         .With(kLatencySubcommands)
