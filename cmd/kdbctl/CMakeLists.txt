@@ -1,4 +1,4 @@
-add_executable(kdbctl main.cc cli.cc cli_database.cc cli_rescue.cc cli_tls.cc standalone_main.cc)
+add_executable(kdbctl main.cc cli.cc cli_balance.cc cli_database.cc cli_rescue.cc cli_tls.cc standalone_main.cc)
 target_link_libraries(kdbctl PRIVATE kdb_process kdb_ctl CLI11::CLI11)
 kdb_use_precompiled(kdbctl network)
 target_compile_options(kdbctl PRIVATE $<$<CONFIG:Release>:-Og>)  # like kdb_ctl

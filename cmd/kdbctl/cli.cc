@@ -56,6 +56,7 @@ Cli::Cli(CLI::App& app) {
   AddCerts(app);
   AddShard(app);
   AddScaling(app);
+  AddBalance(app);
   AddMembers(app);
   AddLeadership(app);
   AddMaintenance(app);
@@ -169,6 +170,12 @@ void Cli::AddShard(CLI::App& app) {
   move->add_option("gid", gid_, "Group")->required()->transform(kShardGroup);
   move->add_option("slots", slots_, "0-1023, or a list 1,5,9-20")->required();
   AddNoWaitFlag(*move);
+  move->add_flag("--pin", move_args_.pin,
+                 "Keep rebalance and the balancer from moving these slots");
+  Command(*shard, "unpin", "Let rebalance and the balancer move these slots again",
+          [this] { return Moves().Unpin(CLI::detail::join(ItemsOf(slots_), ",")); })
+      ->add_option("slots", slots_, "0-1023, or a list 1,5,9-20")
+      ->required();
 }
 
 void Cli::AddNoWaitFlag(CLI::App& command) {
@@ -178,16 +185,16 @@ void Cli::AddNoWaitFlag(CLI::App& command) {
 
 void Cli::AddScaling(CLI::App& app) {
   CLI::App* rebalance =
-      Command(app, "rebalance", "Spread the slots evenly over groups, moving as few as possible",
+      Command(app, "rebalance", "Spread the slots over groups by size and load, moving little",
               [this] { return Rebalance(); });
   AddClusterOption(*rebalance);
   listed_groups_ = rebalance->add_option(
       "--groups", groups_,
       "Ids of the groups, as in 1,2,3; not their number. A group that is left out is emptied and "
       "retired for good (default: all joined groups that are not leaving)");
-  rebalance->add_flag(
-      "--dry-run", move_args_.dry_run,
-      "Change nothing; show the plan, and the commands whose keys lay in several slots");
+  rebalance->add_flag("--dry-run", move_args_.dry_run,
+                      "Change nothing; show the plan, each group's bytes and load, and the "
+                      "commands whose keys lay in several slots");
   AddNoWaitFlag(*rebalance);
   AddClusterOption(*Command(app, "rounds",
                             "Show which keys make commands cross groups, and so where a tag pays",

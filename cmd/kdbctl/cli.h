@@ -43,6 +43,7 @@ class Cli {
   void AddDemo(CLI::App& app);
   void AddShard(CLI::App& app);
   void AddScaling(CLI::App& app);
+  void AddBalance(CLI::App& app);
   void AddNoWaitFlag(CLI::App& command);
   void AddMaintenance(CLI::App& app);
   void AddTop(CLI::App& app);
