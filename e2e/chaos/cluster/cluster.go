@@ -242,8 +242,7 @@ func (c *Cluster) bringUp(ctx context.Context) error {
 	return nil
 }
 
-// GroupOfSlot is the group that owns a slot for the whole run, or Moving. A rebalance gives away a group's highest slots, so it
-// leaves the others in place.
+// GroupOfSlot is the group that owns a slot for the whole run, or Moving. The mover pins the slots that stay.
 func GroupOfSlot(slot int) int {
 	if slot >= FirstMoving {
 		return Moving

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/rand"
+	"strings"
 	"time"
 
 	"eraftkdb/e2e/chaos/cluster"
@@ -43,6 +44,7 @@ type Mover struct {
 	now    func() time.Duration
 	random *rand.Rand
 	pause  time.Duration
+	pinned bool
 
 	Steps []Step
 }
@@ -77,7 +79,9 @@ func (m *Mover) step(ctx context.Context, kind string, before owners) (owners, e
 		cluster.Sleep(ctx, time.Duration(m.random.Int63n(int64(cancelAfter))))
 		_, _ = m.admin(ctx, callLimit, "moves", "cancel")
 	case Rebalance:
-		_, _ = m.admin(ctx, callLimit, "rebalance")
+		if m.pin(ctx) {
+			_, _ = m.admin(ctx, callLimit, "rebalance")
+		}
 	}
 	after, err := m.settle(ctx)
 	if err != nil {
@@ -94,6 +98,20 @@ func (m *Mover) step(ctx context.Context, kind string, before owners) (owners, e
 	step.To = m.now()
 	m.Steps = append(m.Steps, step)
 	return after, nil
+}
+
+// pin keeps a rebalance away from the slots that must stay, some of which are busy databases. It returns whether they are safe.
+// A release without pins counts slots, and gives away only the highest.
+func (m *Mover) pin(ctx context.Context) bool {
+	const share = cluster.FirstMoving / cluster.Groups
+	for group := 1; group <= cluster.Groups && !m.pinned; group++ {
+		slots := fmt.Sprintf("%d-%d", (group-1)*share, group*share-1)
+		if _, err := m.admin(ctx, callLimit, "shard", "move", fmt.Sprint(group), slots, "--pin"); err != nil {
+			return strings.Contains(err.Error(), "need release 0.8.0")
+		}
+	}
+	m.pinned = true
+	return true
 }
 
 // chooseMove picks a range of the moving slots, and a group that lacks its first slot.
