@@ -60,6 +60,15 @@ class TcpConnection final : public Connection {
     return absl::OkStatus();
   }
 
+  absl::Status ReceiveWithin(std::chrono::milliseconds wait, std::string* bytes) override {
+    return BecomesReadable(wait) ? Receive(bytes) : absl::OkStatus();
+  }
+
+  bool BecomesReadable(std::chrono::milliseconds wait) const {
+    pollfd wanted{.fd = socket_, .events = POLLIN, .revents = 0};
+    return poll(&wanted, 1, static_cast<int>(wait.count())) > 0;
+  }
+
   int socket() const { return socket_; }
 
  private:
@@ -110,6 +119,16 @@ class TlsConnection final : public Connection {
     }
     bytes->append(buffer, result.bytes);
     return absl::OkStatus();
+  }
+
+  absl::Status ReceiveWithin(std::chrono::milliseconds wait, std::string* bytes) override {
+    char buffer[16 << 10];
+    tls::Stream::Result result = stream_->Read(buffer);
+    if (result.bytes == 0 && result.state == State::kWantRead && tcp_->BecomesReadable(wait)) {
+      result = stream_->Read(buffer);
+    }
+    bytes->append(buffer, result.bytes);
+    return result.state == State::kWantRead ? absl::OkStatus() : Await(result.state);
   }
 
  private:

@@ -19,6 +19,10 @@ class Connection {
   virtual absl::Status Send(std::string_view bytes) = 0;
   // Waits for at least one byte, and appends what has arrived.
   virtual absl::Status Receive(std::string* bytes) = 0;
+  // As Receive, but it may return without bytes once the wait is over.
+  virtual absl::Status ReceiveWithin(std::chrono::milliseconds /*wait*/, std::string* bytes) {
+    return Receive(bytes);
+  }
 };
 
 // `address` is host:port. `timeout` bounds the attempt to connect, and each later wait. With
