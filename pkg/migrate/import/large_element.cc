@@ -78,7 +78,7 @@ size_t LargeElements::request_bytes() const {
   return args_.empty() ? kRestoreFrameBytes + key_.size() + part_bytes_ : RequestBytes(args_);
 }
 
-absl::Status LargeElements::Post(const rdb::Element& element, Pipeline& target) {
+absl::Status LargeElements::Post(const rdb::Element& element, CommandSink& target) {
   KDB_RETURN_IF_ERROR(target.Post(args_, key_));
   const auto* field = std::get_if<rdb::Field>(&element);
   if (field == nullptr || !field->expire_ms) return absl::OkStatus();

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "pkg/migrate/import/pipeline.h"
+#include "pkg/migrate/import/command_sink.h"
 #include "pkg/migrate/import/survey.h"
 #include "pkg/rdb/element.h"
 
@@ -32,7 +32,7 @@ class LargeElements {
 
   // Sends the last element's own command, which creates the collection if needed. The element must
   // still be valid.
-  absl::Status Post(const rdb::Element& element, Pipeline& target);
+  absl::Status Post(const rdb::Element& element, CommandSink& target);
 
  private:
   void BuildCommand(const rdb::Element& element);

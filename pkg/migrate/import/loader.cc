@@ -46,7 +46,7 @@ bool AddsToLength(const rdb::Element& element, int64_t now_ms) {
 
 class Loader {
  public:
-  Loader(rdb::Input& in, const Survey& survey, const LoadOptions& options, Pipeline& target)
+  Loader(rdb::Input& in, const Survey& survey, const LoadOptions& options, CommandSink& target)
       : reader_(in), survey_(survey), options_(options), target_(target) {}
 
   absl::StatusOr<Loaded> Run() {
@@ -264,7 +264,7 @@ class Loader {
   rdb::FileReader reader_;
   const Survey& survey_;
   const LoadOptions& options_;
-  Pipeline& target_;
+  CommandSink& target_;
   uint64_t database_ = 0;
   Stage stage_ = Stage::kAbsent;
   bool found_existing_ = false;  // EXISTS has found the current collection
@@ -276,7 +276,7 @@ class Loader {
 }  // namespace
 
 absl::StatusOr<Loaded> LoadFile(rdb::Input& in, const Survey& survey, const LoadOptions& options,
-                                Pipeline& target) {
+                                CommandSink& target) {
   return Loader(in, survey, options, target).Run();
 }
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "pkg/migrate/import/pipeline.h"
+#include "pkg/migrate/import/command_sink.h"
 #include "pkg/migrate/import/survey.h"
 #include "pkg/migrate/import/value_parts.h"
 #include "pkg/rdb/input.h"
@@ -39,6 +39,6 @@ struct Loaded {
 // are acknowledged. After an error, `target` is unusable. A failed import can be repeated; with
 // Existing::kKeep that would keep an incomplete collection, so the error names it.
 absl::StatusOr<Loaded> LoadFile(rdb::Input& in, const Survey& survey, const LoadOptions& options,
-                                Pipeline& target);
+                                CommandSink& target);
 
 }  // namespace kdb::migrate

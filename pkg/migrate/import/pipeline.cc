@@ -32,8 +32,8 @@ absl::Status Pipeline::AwaitUntil(uint64_t unanswered_bytes) {
   return absl::OkStatus();
 }
 
-absl::Status Pipeline::Post(std::span<const std::string_view> args, std::string_view subject,
-                            uint64_t elements, uint64_t* declined) {
+absl::Status Pipeline::Enqueue(std::span<const std::string_view> args, std::string_view subject,
+                               uint64_t elements, uint64_t* declined) {
   const size_t before = server_.unsent_bytes();
   server_.Queue(args);
   const uint64_t bytes = server_.unsent_bytes() - before + elements * kBytesPerElement;
@@ -46,7 +46,7 @@ absl::Status Pipeline::Post(std::span<const std::string_view> args, std::string_
 
 absl::Status Pipeline::Drain() { return AwaitUntil(0); }
 
-absl::StatusOr<resp::Reply> Pipeline::Call(std::span<const std::string_view> args) {
+absl::StatusOr<resp::Reply> Pipeline::Execute(std::span<const std::string_view> args) {
   KDB_RETURN_IF_ERROR(Drain());
   return server_.Call(args);
 }

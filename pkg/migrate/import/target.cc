@@ -22,9 +22,10 @@ std::string_view AdviceForRefusal(std::string_view command, std::string_view err
 }
 
 absl::Status RefusalOf(std::string_view command, const resp::Reply& reply) {
-  return absl::FailedPreconditionError(fmt::format("the cluster answered {} with: {}{}", command,
-                                                   reply.text,
-                                                   AdviceForRefusal(command, reply.text)));
+  const bool may_pass = reply.text.starts_with("TIMEOUT ") || reply.text.starts_with("UNKNOWN ");
+  return {may_pass ? absl::StatusCode::kUnavailable : absl::StatusCode::kFailedPrecondition,
+          fmt::format("the cluster answered {} with: {}{}", command, reply.text,
+                      AdviceForRefusal(command, reply.text))};
 }
 
 absl::StatusOr<resp::Reply> Ask(Pipeline& target, std::initializer_list<std::string_view> args) {
