@@ -48,13 +48,6 @@ class ProgressBar {
   bool is_drawn_ = false;
 };
 
-std::string_view NameOf(compare::Kind kind) {
-  constexpr std::string_view kNames[] = {"missing", "extra",    "type",  "value",    "expiry",
-                                         "group",   "function", "count", "changing", "unchecked"};
-  static_assert(std::size(kNames) == static_cast<size_t>(compare::Kind::kUnchecked) + 1);
-  return kNames[static_cast<size_t>(kind)];
-}
-
 absl::StatusOr<std::string> AddressOf(std::string_view flag, const std::string& text) {
   // The message leaves out the text, which may have a password.
   if (text.find_first_of("/@") != std::string::npos) {

@@ -32,6 +32,7 @@ bool HasDatabase(const Server& server, size_t database) {
 // Returns the checksum of each library's code. A server without functions has none.
 absl::StatusOr<std::map<std::string, uint64_t>> LibrariesOf(Server& server) {
   KDB_ASSIGN_OR_RETURN(const Answer list, server.CallOrError({"FUNCTION", "LIST", "WITHCODE"}));
+  if (IsTemporary(list)) return server.Named(absl::UnavailableError(list.text));
   if (list.is_error() && !list.text.starts_with("ERR unknown command")) {
     return server.Named(absl::PermissionDeniedError("FUNCTION LIST was refused: " + list.text));
   }
@@ -161,8 +162,12 @@ class Comparison {
     for (const Source* source : readable_) KDB_RETURN_IF_ERROR(source->server->Select(database));
     for (const Source* source : readable_) KDB_RETURN_IF_ERROR(ScanSource(*source));
     KDB_RETURN_IF_ERROR(ScanTarget());
+    KDB_RETURN_IF_ERROR(CompareNamedKeys(options_.also, /*outlines=*/false));
+    KDB_RETURN_IF_ERROR(CompareNamedKeys(options_.outlined, /*outlines=*/true));
     return options_.sample == 0 ? absl::OkStatus() : CompareCounts();
   }
+
+  int64_t OffsetKeys() const { return database_ == 0 ? options_.offset_keys : 0; }
 
   absl::StatusOr<bool> HaveAsManyKeysWithoutExpiry() {
     KDB_ASSIGN_OR_RETURN(std::optional<int64_t> left, target_.KeysWithoutExpiry());
@@ -171,7 +176,7 @@ class Comparison {
       if (!left || !keys) return false;
       *left -= *keys;
     }
-    return left == 0;
+    return left == OffsetKeys();
   }
 
   absl::StatusOr<Findings> LookAtCounts() {
@@ -180,7 +185,8 @@ class Comparison {
       KDB_ASSIGN_OR_RETURN(const Answer count, source->server->Call({"DBSIZE"}));
       of_sources += count.number;
     }
-    KDB_ASSIGN_OR_RETURN(const Answer of_target, target_.Call({"DBSIZE"}));
+    KDB_ASSIGN_OR_RETURN(Answer of_target, target_.Call({"DBSIZE"}));
+    of_target.number -= OffsetKeys();
     if (of_sources == of_target.number) return Findings();
     // Keys go on expiring on the source when its writers have stopped, and the target learns later.
     KDB_ASSIGN_OR_RETURN(const bool same_without_expiry, HaveAsManyKeysWithoutExpiry());
@@ -230,6 +236,7 @@ class Comparison {
       }
       KDB_RETURN_IF_ERROR(visit(std::move(keys)));
       options_.progress(scanned_, std::max(scanned_, to_scan_));
+      KDB_RETURN_IF_ERROR(options_.interruption());
       if (next == "0" || left == 0) return absl::OkStatus();
       cursor = std::move(next);
       count = std::min(count * 2, kKeysPerScan);
@@ -237,7 +244,8 @@ class Comparison {
   }
 
   absl::Status ScanSource(const Source& source) {
-    KDB_RETURN_IF_ERROR(Scan(*source.server, [&](Names keys) {
+    KDB_RETURN_IF_ERROR(Scan(*source.server, [&](Names keys) -> absl::Status {
+      KDB_RETURN_IF_ERROR(TakeLargeKeys(*source.server, keys, options_.max_scanned_bytes).status());
       summary_.keys += keys.size();
       return Suspect(source, std::move(keys));
     }));
@@ -248,19 +256,43 @@ class Comparison {
   absl::Status ScanTarget() {
     KDB_RETURN_IF_ERROR(Scan(target_, [&](Names keys) -> absl::Status {
       KDB_ASSIGN_OR_RETURN(keys, WithoutKeysOfSources(std::move(keys)));
-      for (const Source* source : readable_) {
-        const auto own = std::partition(keys.begin(), keys.end(), [&](const std::string& key) {
-          return !source->MayHave(key);
-        });
-        Names own_keys(std::make_move_iterator(own), std::make_move_iterator(keys.end()));
-        keys.erase(own, keys.end());
-        KDB_RETURN_IF_ERROR(Suspect(*source, std::move(own_keys)));
-      }
-      for (const std::string& key : keys) {
-        Report(SubjectOf(key), {Kind::kExtra, "no node of the source has its slot"});
-      }
-      return absl::OkStatus();
+      const size_t offset_keys = std::erase_if(keys, [&](const std::string& key) {
+        return database_ == 0 && key.starts_with(kOffsetKeyPrefix);
+      });
+      if (offset_keys > 0) summary_.notes[notes::kOffsetKey] += offset_keys;
+      return SuspectAtOwners(std::move(keys), /*outlines=*/false);
     }));
+    return SettleSuspects();
+  }
+
+  absl::Status SuspectAtOwners(Names keys, bool outlines) {
+    for (const Source* source : readable_) {
+      const auto own = std::partition(
+          keys.begin(), keys.end(), [&](const std::string& key) { return !source->MayHave(key); });
+      Names own_keys(std::make_move_iterator(own), std::make_move_iterator(keys.end()));
+      keys.erase(own, keys.end());
+      if (outlines) {
+        KDB_RETURN_IF_ERROR(DropLargeKeysOfEqualOutline(
+            {*source->server, target_, options_.tolerance_ms}, own_keys, summary_.notes));
+      }
+      KDB_RETURN_IF_ERROR(Suspect(*source, std::move(own_keys)));
+    }
+    for (const std::string& key : keys) {
+      Report(SubjectOf(key), {Kind::kExtra, "no node of the source has its slot"});
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status CompareNamedKeys(const KeysByDatabase& names, bool outlines) {
+    const auto named = names.find(database_);
+    if (named == names.end()) return absl::OkStatus();
+    Names keys;
+    for (const std::string& key : named->second) {
+      keys.push_back(key);
+      if (keys.size() == kKeysPerScan)
+        KDB_RETURN_IF_ERROR(SuspectAtOwners(std::exchange(keys, {}), outlines));
+    }
+    KDB_RETURN_IF_ERROR(SuspectAtOwners(std::move(keys), outlines));
     return SettleSuspects();
   }
 
@@ -320,7 +352,9 @@ class Comparison {
         return LookAtKeys(*suspects.first, std::move(keys));
       };
       KDB_ASSIGN_OR_RETURN(const Findings findings, Settle(std::move(suspects.second), look));
-      for (const auto& [key, finding] : findings) Report(SubjectOf(key), finding);
+      for (const auto& [key, finding] : findings) {
+        if (!options_.defer(database_, key, finding.kind)) Report(SubjectOf(key), finding);
+      }
     }
     suspects_.clear();
     suspect_bytes_ = 0;

@@ -5,12 +5,19 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "pkg/migrate/compare/keys.h"
 
 namespace kdb::migrate::compare {
+
+// An import that follows a source keeps its offsets in keys of database 0 with this prefix.
+inline constexpr std::string_view kOffsetKeyPrefix = "__kdb-import__:";
+
+using KeysByDatabase = std::map<size_t, std::set<std::string>>;
 
 struct Options {
   std::vector<std::string> sources;  // host:port
@@ -24,12 +31,22 @@ struct Options {
   // Unless it is 0, only this many keys are scanned in each database of each server. The counts of
   // keys then stand in for the others.
   uint64_t sample = 0;
+  // Unless it is 0, the scan of a source skips keys with a higher MEMORY USAGE.
+  int64_t max_scanned_bytes = 0;
+  KeysByDatabase also;      // are compared beside the sample
+  KeysByDatabase outlined;  // so are these, but large ones only by type, length and expiry
+  int64_t offset_keys = 0;  // in the target; the counts leave them out
 
   std::function<void(std::chrono::milliseconds)> sleep;
   // Is called often, with numbers of keys.
   std::function<void(uint64_t done, uint64_t total)> progress = [](uint64_t, uint64_t) {};
+  // Is called as often. An error ends the comparison.
+  std::function<absl::Status()> interruption = [] { return absl::OkStatus(); };
   // Gets each finding once it is certain, with a subject such as `database 0, key "a"`.
   std::function<void(const std::string& subject, const Finding&)> report;
+  // Gets each key with a finding. If it returns true, the finding is neither reported nor counted.
+  std::function<bool(size_t database, const std::string& key, Kind)> defer =
+      [](size_t, const std::string&, Kind) { return false; };
 };
 
 struct Summary {

@@ -212,5 +212,36 @@ TEST_F(CompareRun, ScansLongKeysInSmallPages) {
   EXPECT_THAT(Run(), ::testing::ElementsAre(::testing::EndsWith("its name is too long")));
 }
 
+TEST_F(CompareRun, OnlyNotesTheOffsetsOfAnImport) {
+  to_["__kdb-import__:1"] = {};
+  ExpectEqualWith(notes::kOffsetKey);
+}
+
+TEST_F(CompareRun, AFieldMayExpireAfterItsValueWasRead) {
+  PutBoth("k", {.type = "hash", .members = {{"f", "v"}}, .field_expiry = {{"f", 1'000'000}}});
+  source_.scripted["HPEXPIRETIME k"] = RespArray({RespNumber(kAbsent)});
+  ExpectEqualWith(notes::kDueField);
+}
+
+TEST_F(CompareRun, ATemporaryErrorIsNoFinding) {
+  for (const char* command : {"FUNCTION", "CLUSTER", "DBSIZE"}) {
+    source_.scripted = {{command, "-BUSY a script runs\r\n"}};
+    EXPECT_TRUE(absl::IsUnavailable(Compare(options_, clock_).status())) << command;
+  }
+}
+
+TEST_F(CompareRun, AnOutlineSparesOnlyLargeKeysOfEqualLength) {
+  PutBoth("a", {});
+  from_["k"] = {.type = "list", .list = {"x"}};
+  to_["k"] = {.type = "list", .list = {"y"}};
+  options_.sample = 1;
+  options_.outlined = {{0, {"k"}}};
+  EXPECT_EQ(Run().size(), 1u);
+  source_.scripted["MEMORY USAGE k"] = RespNumber(1 << 20);
+  ExpectEqualWith(notes::kOutlined);
+  to_["k"].list.emplace_back("z");
+  EXPECT_EQ(Run().size(), 1u);
+}
+
 }  // namespace
 }  // namespace kdb::migrate::compare

@@ -1,6 +1,7 @@
 // The results of a comparison.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -24,6 +25,13 @@ enum class Kind : uint8_t {
 
 inline bool IsDifference(Kind kind) { return kind < Kind::kChanging; }
 
+inline std::string_view NameOf(Kind kind) {
+  constexpr std::string_view kNames[] = {"missing", "extra",    "type",  "value",    "expiry",
+                                         "group",   "function", "count", "changing", "unchecked"};
+  static_assert(std::size(kNames) == static_cast<size_t>(Kind::kUnchecked) + 1);
+  return kNames[static_cast<size_t>(kind)];
+}
+
 struct Finding {
   Kind kind = Kind::kValue;
   // It may name fields, groups and consumers. It has no values or members, because it gets logged.
@@ -37,6 +45,10 @@ using Verdict = std::optional<Finding>;
 
 // Harmless ways in which the sides differ, each with what the user reads after a number of keys.
 namespace notes {
+inline constexpr std::string_view kOutlined =
+    "are large and busy, and were compared only by type, length and expiry";
+inline constexpr std::string_view kOffsetKey =
+    "hold the offsets of an import that has not switched yet";
 inline constexpr std::string_view kDueKey = "are on the target only, and due to expire";
 inline constexpr std::string_view kDueField =
     "have fields on the target only that are due to expire";

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <functional>
+#include <utility>
 
 #include "pkg/base/status.h"
 #include "pkg/migrate/compare/glance.h"
@@ -64,6 +65,49 @@ absl::StatusOr<Verdict> JudgeKey(ValuePair& pair, const KeyHead& source, const K
 }
 
 }  // namespace
+
+absl::StatusOr<std::vector<std::string>> TakeLargeKeys(Server& server,
+                                                       std::vector<std::string>& keys,
+                                                       int64_t bytes) {
+  std::vector<std::string> large;
+  if (bytes == 0) return large;
+  std::vector<std::string> all = std::exchange(keys, {});
+  KDB_RETURN_IF_ERROR(Exchange(
+      {&server}, all.size(),
+      [&](size_t i) {
+        server.Post({"MEMORY", "USAGE", all[i]});
+      },
+      [&](size_t i) -> absl::Status {
+        KDB_ASSIGN_OR_RETURN(const Answer usage, server.NextOrError());
+        (usage.is_error() || usage.number <= bytes ? keys : large).push_back(std::move(all[i]));
+        return absl::OkStatus();
+      }));
+  return large;
+}
+
+absl::Status DropLargeKeysOfEqualOutline(const Sides& sides, std::vector<std::string>& keys,
+                                         NoteCounts& counts) {
+  constexpr int64_t kLargeBytes = 256 << 10;
+  const std::map<std::string_view, std::string_view> lengths = {
+      {"list", "LLEN"}, {"set", "SCARD"}, {"zset", "ZCARD"}, {"hash", "HLEN"}, {"stream", "XLEN"}};
+  KDB_ASSIGN_OR_RETURN(const auto large, TakeLargeKeys(sides.source, keys, kLargeBytes));
+  KDB_ASSIGN_OR_RETURN(const std::vector<KeyHead> sources, HeadsOf(sides.source, large));
+  KDB_ASSIGN_OR_RETURN(const std::vector<KeyHead> targets, HeadsOf(sides.target, large));
+  for (size_t i = 0; i < large.size(); ++i) {
+    const auto length = lengths.find(sources[i].type);
+    if (length != lengths.end() && sources[i].type == targets[i].type &&
+        sides.SameExpiry(sources[i].expiry, targets[i].expiry)) {
+      KDB_ASSIGN_OR_RETURN(const Answer of_source, sides.source.Call({length->second, large[i]}));
+      KDB_ASSIGN_OR_RETURN(const Answer of_target, sides.target.Call({length->second, large[i]}));
+      if (of_source == of_target) {
+        ++counts[notes::kOutlined];
+        continue;
+      }
+    }
+    keys.push_back(large[i]);
+  }
+  return absl::OkStatus();
+}
 
 absl::StatusOr<Findings> CompareKeys(const Sides& sides, std::vector<std::string> keys,
                                      NoteCounts& counts) {

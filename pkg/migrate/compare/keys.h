@@ -20,4 +20,12 @@ using NoteCounts = std::map<std::string_view, uint64_t>;
 absl::StatusOr<Findings> CompareKeys(const Sides& sides, std::vector<std::string> keys,
                                      NoteCounts& counts);
 
+// Removes the keys whose MEMORY USAGE is above `bytes`, and returns them. With 0 it removes none.
+absl::StatusOr<std::vector<std::string>> TakeLargeKeys(Server& server,
+                                                       std::vector<std::string>& keys,
+                                                       int64_t bytes);
+// Removes the large collections whose type, length and expiry are equal, and adds them to `counts`.
+absl::Status DropLargeKeysOfEqualOutline(const Sides& sides, std::vector<std::string>& keys,
+                                         NoteCounts& counts);
+
 }  // namespace kdb::migrate::compare

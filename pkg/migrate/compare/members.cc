@@ -129,6 +129,11 @@ class MemberScan {
     }
     if (sides.SameExpiry(expiry, other_expiry)) return std::nullopt;
     if (&scanned_ == &sides.target) std::swap(expiry, other_expiry);
+    if (expiry == kAbsent &&
+        sides.IsDue(other_expiry)) {  // it has expired since its value was read
+      pair_.Note(notes::kDueField);
+      return std::nullopt;
+    }
     return ExpiryFinding("expiry of " + subject(), expiry, other_expiry);
   }
 

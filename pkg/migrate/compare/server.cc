@@ -19,30 +19,6 @@ constexpr Keep kInfoSection{.string_bytes = 1 << 20};
 // A node of a cluster waits while the others are read, and many servers close idle connections.
 constexpr std::chrono::seconds kReconnectAfter(20);
 
-void AppendRequest(std::span<const std::string_view> args, std::string& out) {
-  resp::ReplyWriter writer(resp::Version::kResp2, out);
-  writer.Array(args.size());
-  for (const std::string_view arg : args) writer.Bulk(arg);
-}
-
-std::string InfoField(const Answer& info, std::string_view name) {
-  for (const std::string_view line : LinesOf(info.text)) {
-    if (line.starts_with(name) && line.substr(name.size()).starts_with(':')) {
-      return std::string(line.substr(name.size() + 1));
-    }
-  }
-  return "";
-}
-
-// For a line such as "keys=3,expires=1,avg_ttl=0".
-std::optional<int64_t> CountIn(std::string_view line, std::string_view label) {
-  const size_t start = line.find(label);
-  if (start == line.npos) return std::nullopt;
-  line.remove_prefix(start + label.size());
-  const std::optional<int64_t> count = resp::ParseInteger(line.substr(0, line.find(',')));
-  return count >= 0 ? count : std::nullopt;
-}
-
 bool Mentions(const Answer& answer, std::string_view words) {
   return answer.text.find(words) != std::string::npos;
 }
@@ -61,6 +37,39 @@ std::string AdviceFor(std::string_view side, std::string_view command, const Ans
 }
 
 }  // namespace
+
+void AppendRequest(std::span<const std::string_view> args, std::string& out) {
+  resp::ReplyWriter writer(resp::Version::kResp2, out);
+  writer.Array(args.size());
+  for (const std::string_view arg : args) writer.Bulk(arg);
+}
+
+std::string InfoField(const Answer& info, std::string_view name) {
+  for (const std::string_view line : LinesOf(info.text)) {
+    if (line.starts_with(name) && line.substr(name.size()).starts_with(':')) {
+      return std::string(line.substr(name.size() + 1));
+    }
+  }
+  return "";
+}
+
+std::optional<int64_t> CountIn(std::string_view line, std::string_view label) {
+  const size_t start = line.find(label);
+  if (start == line.npos) return std::nullopt;
+  line.remove_prefix(start + label.size());
+  const std::optional<int64_t> count = resp::ParseInteger(line.substr(0, line.find(',')));
+  return count >= 0 ? count : std::nullopt;
+}
+
+bool IsTemporary(const Answer& answer) {
+  constexpr std::string_view kStarts[] = {
+      "TIMEOUT ",    "UNKNOWN ",      "CLUSTERDOWN ",
+      "LOADING ",    "BUSY ",         "TRYAGAIN ",
+      "MASTERDOWN ", "NOMASTERLINK ", "ERR max number of clients"};
+  return answer.is_error() && std::ranges::any_of(kStarts, [&](std::string_view start) {
+           return answer.text.starts_with(start);
+         });
+}
 
 Server::Server(std::string address, const Access& access, const Clock& clock)
     : address_(std::move(address)), access_(access), clock_(clock) {}
@@ -187,6 +196,8 @@ absl::StatusOr<Answer> Server::Checked(absl::StatusOr<Answer> answer) const {
     code = absl::StatusCode::kAborted;
   } else if (error.starts_with("ERR the reply would be too large")) {
     code = absl::StatusCode::kResourceExhausted;
+  } else if (IsTemporary(*answer)) {
+    code = absl::StatusCode::kUnavailable;
   }
   return Named({code, fmt::format("{} was refused: {}{}", answered_, error,
                                   AdviceFor(access_.side, answered_, *answer))});

@@ -31,6 +31,14 @@ struct Access {
 inline constexpr int64_t kNoExpiry = -1;
 inline constexpr int64_t kAbsent = -2;
 
+void AppendRequest(std::span<const std::string_view> args, std::string& out);
+// Returns a field of a reply to INFO, or nothing.
+std::string InfoField(const Answer& info, std::string_view name);
+// Returns the number after `label` in a line such as "keys=3,expires=1,avg_ttl=0".
+std::optional<int64_t> CountIn(std::string_view line, std::string_view label);
+// Whether it is an error that may pass by itself, as in a fail-over.
+bool IsTemporary(const Answer& answer);
+
 // Read all replies to one Flush before the next one. Errors name the server. Not thread-safe.
 class Server {
  public:
@@ -65,7 +73,8 @@ class Server {
   // The answer may be an error reply.
   absl::StatusOr<Answer> NextOrError(const Keep& keep = {});
   // An error reply becomes ABORTED if the key has changed, RESOURCE_EXHAUSTED if the reply would be
-  // too large, and else FAILED_PRECONDITION. The server stays usable after these.
+  // too large, UNAVAILABLE if it is temporary, and else FAILED_PRECONDITION. The server stays
+  // usable after these.
   absl::StatusOr<Answer> Next(const Keep& keep = {});
   // As Next, for a long array. Call NextItem for each of its `number` items.
   absl::StatusOr<Answer> NextHead();

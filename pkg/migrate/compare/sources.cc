@@ -23,6 +23,7 @@ bool IsSameServer(const Server& a, const Server& b) {
 // Returns nothing for a server that is in no cluster.
 absl::StatusOr<SlotsByAddress> PrimariesOf(Server& node) {
   KDB_ASSIGN_OR_RETURN(const Answer ranges, node.CallOrError({"CLUSTER", "SLOTS"}));
+  if (IsTemporary(ranges)) return node.Named(absl::UnavailableError(ranges.text));
   SlotsByAddress primaries;
   for (const Answer& range : ranges.items) {
     std::string host = range[2][0].text;
