@@ -58,6 +58,7 @@ ALLOWED = {
     "pkg/ctl": ["pkg/acl", "pkg/base", "pkg/client", "pkg/env", "pkg/obs", "pkg/redis", "pkg/rescue", "pkg/resp", "pkg/rpc", "pkg/shard",
                 "pkg/tls", "proto"],
     "pkg/migrate": ["pkg/base", "pkg/client", "pkg/env", "pkg/exec", "pkg/rdb", "pkg/resp", "pkg/shard", "pkg/wire"],
+    "pkg/migrate/follow": ["pkg/base", "pkg/env", "pkg/migrate", "pkg/rdb", "pkg/redis", "pkg/resp", "pkg/shard", "pkg/wire"],
     "pkg/backup/store": ["pkg/base", "pkg/env"],
     "pkg/backup": ["pkg/backup/store", "pkg/base", "pkg/config", "pkg/datadir", "pkg/env", "pkg/exec", "pkg/hashcheck", "pkg/kv",
                    "pkg/migrate", "pkg/net", "pkg/obs", "pkg/raft", "pkg/rdb", "pkg/redis", "pkg/rescue", "pkg/resp", "pkg/rounds", "pkg/routing",

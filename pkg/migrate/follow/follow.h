@@ -1,0 +1,19 @@
+// A live import: it copies a running Redis, follows its writes, and switches.
+#pragma once
+
+#include <string>
+
+#include "pkg/migrate/follow/options.h"
+#include "pkg/migrate/follow/runtime.h"
+
+namespace kdb::migrate::follow {
+
+struct Result {
+  Ending ending = Ending::kStopped;
+  std::string error;  // the cause, and on a second line the way on
+};
+
+// Returns when all of its workers have ended. It stops `runtime`.
+Result Follow(const Options& options, Runtime& runtime);
+
+}  // namespace kdb::migrate::follow

@@ -1,0 +1,64 @@
+#include "pkg/migrate/follow/mark.h"
+
+#include <fmt/format.h>
+
+#include <array>
+#include <sstream>
+
+#include "pkg/migrate/compare/compare.h"
+#include "pkg/shard/database.h"
+
+namespace kdb::migrate::follow {
+namespace {
+
+constexpr int kMarkVersion = 1;
+
+}  // namespace
+
+size_t LaneOf(std::string_view key, uint8_t database) {
+  return shard::SlotOf(key, database) / (shard::kSlots / kLanes);
+}
+
+const std::string& MarkKey(size_t lane) {
+  static const auto kKeys = [] {
+    std::array<std::string, kLanes> keys;
+    for (size_t each = 0; each < kLanes; ++each) {
+      int number = 0;
+      do {
+        keys[each] = fmt::format("{}{}", compare::kOffsetKeyPrefix, number++);
+      } while (LaneOf(keys[each], 0) != each);
+    }
+    return keys;
+  }();
+  return kKeys[lane];
+}
+
+std::string EncodeMark(const Mark& mark) {
+  std::string text =
+      fmt::format("{} {} {} {}", kMarkVersion, mark.owner, mark.layout, mark.positions.size());
+  for (const Position& position : mark.positions) {
+    text += fmt::format(" {} {} {}", position.history, position.offset, position.database);
+  }
+  return text + ";" + mark.obstacle;
+}
+
+absl::StatusOr<Mark> DecodeMark(const std::string& text) {
+  std::istringstream in(text);
+  Mark mark;
+  int version = 0;
+  size_t sources = 0;
+  in >> version >> mark.owner >> mark.layout >> sources;
+  while (in && mark.positions.size() < sources) {
+    Position& position = mark.positions.emplace_back();
+    in >> position.history >> position.offset >> position.database;
+  }
+  if (version != kMarkVersion || in.get() != ';') {
+    return absl::FailedPreconditionError(fmt::format(
+        "the target's keys {}* are damaged, or from another release; empty it with FLUSHALL",
+        compare::kOffsetKeyPrefix));
+  }
+  std::getline(in, mark.obstacle);
+  return mark;
+}
+
+}  // namespace kdb::migrate::follow

@@ -1,0 +1,31 @@
+// What the user asks of a live import, and how it can end.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "pkg/migrate/follow/peer.h"
+
+namespace kdb::migrate::follow {
+
+struct Options {
+  std::string source;  // host:port
+  std::string target;
+  Access source_access;
+  Access target_access;
+  uint64_t run_id = 0;           // differs from that of every other run
+  uint64_t max_spool_bytes = 0;  // of all sources together
+  bool restarts = false;
+  bool switches = false;  // without waiting for the word
+};
+
+// The values are the program's exit codes.
+enum class Ending : uint8_t {
+  kSwitched = 0,
+  kStopped = 1,  // the same command may resume
+  kDifferent = 2,
+  kNeedsRestart = 3,
+  kUnconfirmed = 4,  // clients may have moved, and the source may have a later write
+};
+
+}  // namespace kdb::migrate::follow

@@ -1,0 +1,55 @@
+// A connection to a source or to the proxy that comes back after it broke.
+#pragma once
+
+#include <initializer_list>
+#include <memory>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "pkg/migrate/compare/server.h"
+
+namespace kdb::migrate::follow {
+
+using compare::Access;
+using compare::Answer;
+using Args = std::span<const std::string_view>;
+using Words = std::initializer_list<std::string_view>;
+
+std::string Encode(Words words);
+
+// It never sends a command twice. An error closes the connection, and the next Send opens one and
+// logs in. Errors name the server. Not thread-safe.
+class Peer {
+ public:
+  // `access` outlives it.
+  Peer(std::string address, const Access& access) : address_(std::move(address)), access_(access) {}
+
+  const std::string& address() const { return address_; }
+  void MoveTo(const std::string& address);
+  void Close();
+  // Gives the open connection away. No reply may be due.
+  std::unique_ptr<client::Connection> Detach();
+
+  absl::Status Send(std::string_view bytes);
+  // Returns every error reply.
+  absl::StatusOr<Answer> NextAsItIs();
+  // A temporary error reply becomes UNAVAILABLE. Other error replies are returned.
+  absl::StatusOr<Answer> NextOrError();
+  // Those become FAILED_PRECONDITION here. `command` is for the message.
+  absl::StatusOr<Answer> Next(std::string_view command);
+  absl::StatusOr<Answer> CallOrError(Words words);
+  absl::StatusOr<Answer> Call(Words words);
+
+ private:
+  absl::Status Open();
+  absl::Status Fail(const absl::Status& cause);
+
+  std::string address_;
+  const Access& access_;
+  std::unique_ptr<client::Connection> connection_;
+  std::unique_ptr<compare::AnswerReader> reader_;
+};
+
+}  // namespace kdb::migrate::follow

@@ -1,0 +1,136 @@
+#include "pkg/migrate/follow/snapshots.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "pkg/base/status.h"
+#include "pkg/base/text.h"
+#include "pkg/migrate/import/file_source.h"
+#include "pkg/migrate/import/loader.h"
+#include "pkg/migrate/import/pipeline.h"
+#include "pkg/resp/integer.h"
+
+namespace kdb::migrate::follow {
+namespace {
+
+constexpr size_t kComparedMembers = 1 << 20;  // 16 MiB of hashes
+
+// It serves a load with Existing::kReplace, which needs no replies.
+class LedgerSink final : public CommandSink {
+ public:
+  LedgerSink(Ledger& ledger, size_t source) : ledger_(ledger), source_(source) {}
+
+  absl::Status Drain() override {
+    cost_ = 0;
+    return ledger_.Apply(source_, std::exchange(writes_, {}), position_);
+  }
+
+ private:
+  absl::Status Enqueue(Args args, std::string_view /*subject*/, uint64_t elements,
+                       uint64_t* /*declined*/) override {
+    if (args[0] == "SELECT") {
+      position_.database = resp::ParseInteger(args[1]).value_or(-1);
+      return absl::OkStatus();
+    }
+    KDB_ASSIGN_OR_RETURN(Write write, WriteOf(args, position_.database, ++position_.offset));
+    // An unguarded write would clear the obstacle that marks the load.
+    if (write.kind == Write::Kind::kStepwise) write.kind = Write::Kind::kPlain;
+    cost_ += write.request.size() + elements * Pipeline::kBytesPerElement;
+    writes_.push_back(std::move(write));
+    return cost_ < kBatchCost ? absl::OkStatus() : Drain();
+  }
+
+  absl::StatusOr<resp::Reply> Execute(Args args) override {
+    KDB_RETURN_IF_ERROR(Post(args, ""));
+    KDB_RETURN_IF_ERROR(Drain());
+    return resp::Reply();
+  }
+
+  Ledger& ledger_;
+  const size_t source_;
+  Position position_;
+  std::vector<Write> writes_;
+  uint64_t cost_ = 0;
+};
+
+}  // namespace
+
+absl::Status Snapshots::Await(Links& links) {
+  meter_.Enter(Phase::kReceiving);
+  while (!std::ranges::all_of(links, &Link::is_streaming)) {
+    uint64_t done = 0, total = 0;
+    for (const Link& link : links) {
+      done += link.snapshot_bytes();
+      total += link.snapshot_total();
+    }
+    meter_.Advance(done, total < done ? 0 : total);
+    KDB_RETURN_IF_ERROR(runtime_.Sleep(Millis(20)));
+  }
+  for (Link& link : links) {
+    snapshots_.push_back({link.TakeSnapshot(), bytes_, {}});
+    bytes_ += link.snapshot_bytes();
+  }
+  return absl::OkStatus();
+}
+
+rdb::Input Snapshots::Read(const Snapshot& snapshot, uint64_t offset, const TargetLimits& limits) {
+  const auto show = [this, &snapshot](uint64_t bytes) {
+    meter_.Advance(snapshot.bytes_before + bytes, bytes_);
+  };
+  auto read = [this, next = FileSource(*snapshot.file, offset,
+                                       show)]() mutable -> absl::StatusOr<std::string_view> {
+    KDB_RETURN_IF_ERROR(runtime_.Sleep(Millis(0)));
+    return next();
+  };
+  return {std::move(read), {.string_bytes = limits.string_bytes()}};
+}
+
+absl::Status Snapshots::SurveyOne(Snapshot& snapshot, const TargetLimits& limits) {
+  absl::StatusOr<Survey> survey =
+      SurveyFile([&](uint64_t offset) { return Read(snapshot, offset, limits); },
+                 {.limits = limits, .compared_members = kComparedMembers});
+  if (!survey.ok()) {
+    return absl::FailedPreconditionError("cannot read the source's snapshot: " +
+                                         MessageOf(survey.status()));
+  }
+  snapshot.survey = *std::move(survey);
+  return absl::OkStatus();
+}
+
+absl::Status Snapshots::Check(const TargetLimits& limits, Probe probe) {
+  meter_.Enter(Phase::kChecking);
+  for (Snapshot& snapshot : snapshots_) {
+    KDB_RETURN_IF_ERROR(SurveyOne(snapshot, limits));
+    KDB_ASSIGN_OR_RETURN(const TargetLimits probed, probe(snapshot.survey));
+    if (!snapshot.survey.Fits(probed)) KDB_RETURN_IF_ERROR(SurveyOne(snapshot, probed));
+    const std::string text = Describe(snapshot.survey);
+    const std::vector<std::string_view> lines = LinesOf(text);
+    for (const std::string_view line : lines) runtime_.Say(std::string(line));
+    if (snapshot.survey.obstacles.empty()) continue;
+    return absl::FailedPreconditionError(
+        fmt::format("{}; convert or delete them at the source, or raise a named setting on the "
+                    "proxy. Nothing was written",
+                    lines.back()));
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<uint64_t> Snapshots::Load(Ledger& ledger) {
+  meter_.Enter(Phase::kLoading);
+  uint64_t keys = 0;
+  for (size_t source = 0; source < snapshots_.size(); ++source) {
+    const Snapshot snapshot = std::move(snapshots_[source]);
+    rdb::Input in = Read(snapshot, 0, snapshot.survey.options.limits);
+    LedgerSink sink(ledger, source);
+    KDB_RETURN_IF_ERROR(
+        LoadFile(in, snapshot.survey, {.existing = Existing::kReplace}, sink).status());
+    keys += snapshot.survey.keys();
+  }
+  return keys;
+}
+
+}  // namespace kdb::migrate::follow

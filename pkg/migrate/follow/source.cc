@@ -1,0 +1,169 @@
+#include "pkg/migrate/follow/source.h"
+
+#include <fmt/format.h>
+
+#include <cstdlib>
+#include <set>
+#include <string_view>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_split.h"
+#include "pkg/base/status.h"
+#include "pkg/base/text.h"
+#include "pkg/redis/command.h"
+#include "pkg/resp/integer.h"
+
+namespace kdb::migrate::follow {
+namespace {
+
+constexpr size_t kMaxRelatives = 32;
+
+std::string JoinHost(std::string_view host, int64_t port) {
+  return host.find(':') == host.npos ? fmt::format("{}:{}", host, port)
+                                     : fmt::format("[{}]:{}", host, port);
+}
+
+// Reads lines such as "slave0:ip=10.0.0.2,port=6379,..." and "cmdstat_set:calls=3,...".
+void ReadReplicasAndCalls(const Answer& info, SourceState& state) {
+  constexpr std::string_view kCalls = "cmdstat_", kHost = ":ip=";
+  for (std::string_view line : LinesOf(info.text)) {
+    if (line.starts_with(kCalls)) {
+      const std::string_view name = line.substr(kCalls.size(), line.find(':') - kCalls.size());
+      const redis::Command* row = redis::FindByFullName(name);
+      const bool writes = row == nullptr ? name == "migrate" : (row->flags & redis::kWrite) != 0;
+      state.write_calls = state.write_calls.value_or(0) +
+                          (writes ? compare::CountIn(line, ":calls=").value_or(0) : 0);
+    } else if (const size_t at = line.find(kHost); at != line.npos && line.starts_with("slave")) {
+      line.remove_prefix(at + kHost.size());
+      const int64_t port = compare::CountIn(line, ",port=").value_or(0);  // 0 for an import
+      if (port != 0) state.relatives.push_back(JoinHost(line.substr(0, line.find(',')), port));
+    }
+  }
+}
+
+absl::Status ReadOwnSlots(Peer& source, SourceState& state) {
+  constexpr int kFlags = 2, kSlotRanges = 8;
+  KDB_ASSIGN_OR_RETURN(const Answer nodes, source.Call({"CLUSTER", "NODES"}));
+  for (const std::string_view line : LinesOf(nodes.text)) {
+    const std::vector<std::string> fields =
+        absl::StrSplit(std::string(line), absl::MaxSplits(' ', kSlotRanges));
+    if (fields.size() < kSlotRanges || !fields[kFlags].starts_with("myself")) continue;
+    state.is_primary &= absl::StrContains(fields[kFlags], "master");
+    if (fields.size() > kSlotRanges) state.slots = fields[kSlotRanges];
+    return absl::OkStatus();
+  }
+  return absl::FailedPreconditionError(
+      fmt::format("source {}: CLUSTER NODES does not list the node itself", source.address()));
+}
+
+}  // namespace
+
+bool SourceState::HasReached(const Position& position) const {
+  if (position.history == history) return position.offset <= offset;
+  return position.history == former_history && position.offset <= former_end;
+}
+
+absl::StatusOr<SourceState> Inspect(Peer& source) {
+  KDB_ASSIGN_OR_RETURN(const Answer info, source.Call({"INFO", "all"}));
+  const auto text = [&](std::string_view name) { return compare::InfoField(info, name); };
+  const auto number = [&](std::string_view name) {
+    return resp::ParseInteger(text(name)).value_or(0);
+  };
+  if (!text("eraftkdb_version").empty()) {
+    return absl::FailedPreconditionError(
+        fmt::format("source {}: it is an ERaftKDB, which has no PSYNC; perhaps it and the target "
+                    "are the same server. Give --from the Redis",
+                    source.address()));
+  }
+  SourceState state;
+  state.address = source.address();
+  state.is_primary = text("role") == "master";
+  state.sends_relative_times = std::strtol(text("redis_version").c_str(), nullptr, 10) < 7;
+  state.history = text("master_replid");
+  state.offset = number("master_repl_offset");
+  state.former_history = text("master_replid2");
+  state.former_end = number("second_repl_offset") - 1;
+  state.backlog_start = number("repl_backlog_first_byte_offset") - 1;
+  if (const int64_t port = number("master_port"); port != 0) {
+    state.relatives.push_back(JoinHost(text("master_host"), port));
+  }
+  ReadReplicasAndCalls(info, state);
+  state.is_in_cluster = number("cluster_enabled") == 1;
+  if (state.is_in_cluster) KDB_RETURN_IF_ERROR(ReadOwnSlots(source, state));
+  return state;
+}
+
+absl::StatusOr<SourceState> PrimaryOf(const std::string& address, const Access& access) {
+  Peer peer(address, access);
+  for (size_t hops = 0; hops < kMaxRelatives; ++hops) {
+    KDB_ASSIGN_OR_RETURN(SourceState state, Inspect(peer));
+    if (state.is_primary) return state;
+    if (state.relatives.empty()) break;
+    peer.MoveTo(state.relatives[0]);
+  }
+  return absl::FailedPreconditionError(
+      fmt::format("source {}: it is no primary, and names none; give --from the primary", address));
+}
+
+absl::Status RequireAllSlots(const std::vector<SourceState>& primaries) {
+  constexpr int64_t kClusterSlots = 16384;
+  int64_t slots = 0;
+  for (const SourceState& primary : primaries) {
+    if (!primary.is_in_cluster) return absl::OkStatus();
+    const std::vector<std::string> ranges = absl::StrSplit(primary.slots, ' ', absl::SkipEmpty());
+    for (const std::string& range : ranges) {
+      const std::vector<std::string> ends = absl::StrSplit(range, '-');
+      const std::optional<int64_t> first = resp::ParseInteger(ends.front());
+      const std::optional<int64_t> last = resp::ParseInteger(ends.back());
+      if (!first || !last) {
+        return absl::FailedPreconditionError(
+            fmt::format("source {}: a resharding is under way; let it finish", primary.address));
+      }
+      slots += *last - *first + 1;
+    }
+  }
+  if (slots == kClusterSlots) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      fmt::format("found primaries for {} of the source's {} slots; allow CLUSTER SLOTS, assign "
+                  "all slots, and let any resharding finish",
+                  slots, kClusterSlots));
+}
+
+absl::StatusOr<SourceState> FindSuccessor(std::vector<std::string> addresses, const Access& access,
+                                          int64_t oldest, const Position& newest) {
+  absl::Status hope;
+  std::set<std::string> asked;
+  for (size_t i = 0; i < addresses.size() && asked.size() < kMaxRelatives; ++i) {
+    if (!asked.insert(addresses[i]).second) continue;
+    Peer peer(addresses[i], access);
+    absl::StatusOr<SourceState> state = Inspect(peer);
+    if (!state.ok()) {
+      hope.Update(state.status());
+      continue;
+    }
+    addresses.insert(addresses.end(), state->relatives.begin(), state->relatives.end());
+    if (!state->HasReached(newest)) {
+      if (!state->is_primary || state->former_history != newest.history) continue;
+      return absl::DataLossError(fmt::format(
+          "source {}: a fail-over or a restart has lost writes that the import already has",
+          state->address));
+    }
+    if (!state->is_primary) {
+      hope.Update(
+          absl::UnavailableError(fmt::format("source {}: it is a replica", state->address)));
+      continue;
+    }
+    if (state->backlog_start <= oldest) return state;
+    return absl::DataLossError(
+        fmt::format("source {}: its backlog no longer has the writes after offset {}; that would "
+                    "need a repl-backlog-size of {} bytes",
+                    state->address, oldest, state->offset - oldest));
+  }
+  KDB_RETURN_IF_ERROR(hope);
+  return absl::DataLossError(
+      fmt::format("source {}: it does not know the history that the target has; it is another "
+                  "server, was restarted, or has dropped its backlog",
+                  addresses[0]));
+}
+
+}  // namespace kdb::migrate::follow

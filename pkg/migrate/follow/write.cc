@@ -1,0 +1,169 @@
+#include "pkg/migrate/follow/write.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <utility>
+#include <vector>
+
+#include "pkg/base/status.h"
+#include "pkg/migrate/compare/compare.h"
+#include "pkg/migrate/import/large_element.h"
+#include "pkg/migrate/import/pipeline.h"
+#include "pkg/migrate/quote_key.h"
+#include "pkg/redis/ascii.h"
+#include "pkg/redis/command.h"
+#include "pkg/redis/databases.h"
+#include "pkg/resp/integer.h"
+
+namespace kdb::migrate::follow {
+namespace {
+
+bool IsAnyOf(std::string_view word, Words names) {
+  return std::ranges::any_of(
+      names, [word](std::string_view name) { return redis::EqualsIgnoreCase(word, name); });
+}
+
+// The source has already dropped duplicates, and has put the entry's id into the command.
+void DropProducer(std::vector<std::string_view>& xadd) {
+  for (auto word = xadd.begin() + 2; xadd.end() - word > 3; ++word) {
+    if (IsAnyOf(*word, {"idmp", "idmpauto"})) {
+      xadd.erase(word, word + (IsAnyOf(*word, {"idmp"}) ? 3 : 2));
+      return;
+    }
+    if (IsAnyOf(*word, {"maxlen", "minid", "limit"})) {
+      word += IsAnyOf(word[1], {"=", "~"}) ? 2 : 1;
+    } else if (!IsAnyOf(*word, {"nomkstream", "keepref", "delref", "acked"})) {
+      return;
+    }
+  }
+}
+
+// Each primary of a cluster sends the same libraries, and a lost reply causes a repeat too.
+void MakeRepeatable(std::vector<std::string_view>& function) {
+  if (IsAnyOf(function[1], {"load"})) {
+    function = {"FUNCTION", "LOAD", "REPLACE", function.back()};
+  } else if (IsAnyOf(function[1], {"restore"}) && !IsAnyOf(function.back(), {"flush"})) {
+    function = {"FUNCTION", "RESTORE", function[2], "REPLACE"};
+  }
+}
+
+// Returns why the command cannot be followed, or nothing. An unknown one has no `row`.
+std::string_view ObjectionTo(Args args, const redis::Command* row, int64_t database) {
+  if (IsAnyOf(args[0], {"flushall", "flushdb", "swapdb"})) {
+    return "an import cannot follow a change of whole databases; avoid it until the switch";
+  }
+  if (IsAnyOf(args[0], {"restore-asking", "trimslots", "cluster"})) {
+    return "that is part of a resharding; let it finish, and move no slots until the switch";
+  }
+  if (row == nullptr) {
+    return "ERaftKDB lacks that command, which may be a module's; stop using it, and delete keys "
+           "of modules' types";
+  }
+  if (row->is(redis::kEvaluates)) {
+    return "an import needs the effects of scripts; set lua-replicate-commands to yes";
+  }
+  if (database < 0 || database >= redis::kDatabases) {
+    return "ERaftKDB has the databases 0 to 15; move the keys into one of them";
+  }
+  return "";
+}
+
+}  // namespace
+
+bool ChangesNoData(Args args) {
+  return args.empty() ||
+         IsAnyOf(args[0], {"ping", "replconf", "multi", "exec", "publish", "spublish", "script",
+                           "pfdebug", "xcfgset", "xidmprecord"});
+}
+
+absl::StatusOr<Write> WriteOf(Args args, int64_t database, int64_t offset) {
+  const auto refuse = [&](std::string_view why) {
+    return absl::DataLossError(
+        fmt::format("the source sent {}: {}", NameCommand(args, database), why));
+  };
+  const redis::Command* row = nullptr;
+  if (!redis::Resolve(args, &row).ok()) row = nullptr;
+  const std::string_view objection = ObjectionTo(args, row, database);
+  if (row == nullptr || !objection.empty()) return refuse(objection);
+
+  Write write;
+  write.database = static_cast<uint8_t>(database);
+  write.offset = offset;
+  std::vector<int> positions;
+  redis::KeyPositions(*row, args, &positions);
+  bool is_reserved = false;
+  redis::ForEachKey(*row, args, positions, write.database, [&](std::string_view key, uint8_t in) {
+    write.lanes.set(LaneOf(key, in));
+    is_reserved |= in == 0 && key.starts_with(compare::kOffsetKeyPrefix);
+  });
+  if (is_reserved) return refuse("the import needs that key for itself; delete it at the source");
+  if (write.lanes.none() || row->is(redis::kDerivesKeys)) write.lanes.set();
+
+  std::vector<std::string_view> changed;
+  if (row->is(redis::kChangesFunctions)) {
+    write.kind = Write::Kind::kLibrary;
+    changed.assign(args.begin(), args.end());
+    MakeRepeatable(changed);
+  } else if (row->name == "xadd") {
+    changed.assign(args.begin(), args.end());
+    DropProducer(changed);
+  } else if (redis::RunsInSteps(*row) || row->route == redis::Route::kSplitKeys) {
+    write.kind = Write::Kind::kStepwise;
+  }
+  write.request.reserve(RequestBytes(args));
+  compare::AppendRequest(changed.empty() ? args : Args(changed), write.request);
+  write.cost = write.request.size() + args.size() / 2 * Pipeline::kBytesPerElement;
+  return write;
+}
+
+absl::StatusOr<uint64_t> AppendWrites(Args args, int64_t database, int64_t offset,
+                                      std::vector<Write>& writes) {
+  const auto append = [&](Args part) -> absl::StatusOr<uint64_t> {
+    KDB_ASSIGN_OR_RETURN(Write write, WriteOf(part, database, offset));
+    return writes.emplace_back(std::move(write)).cost;
+  };
+  // A source replicates MSETNX only if it has set all keys.
+  const bool has_values = IsAnyOf(args[0], {"mset", "msetnx"}) && args.size() % 2 == 1;
+  if (database != 0 || args.size() <= 2 || !(has_values || IsAnyOf(args[0], {"del", "unlink"})))
+    return append(args);
+  std::array<std::vector<std::string_view>, kLanes> parts;
+  for (size_t i = 1; i < args.size(); ++i) {
+    std::vector<std::string_view>& part = parts[LaneOf(args[i], 0)];
+    if (part.empty()) part.push_back(has_values ? "MSET" : args[0]);
+    part.push_back(args[i]);
+    if (has_values) part.push_back(args[++i]);
+  }
+  uint64_t cost = 0;
+  for (const std::vector<std::string_view>& part : parts) {
+    if (part.empty()) continue;
+    KDB_ASSIGN_OR_RETURN(const uint64_t added, append(part));
+    cost += added;
+  }
+  return cost;
+}
+
+std::string NameCommand(Args args, int64_t database) {
+  if (args.empty()) return "a command";
+  const std::string quoted = QuoteKey(redis::ToUpper(args[0]));
+  std::string name = quoted.substr(1, quoted.rfind('"') - 1);
+  const size_t key = IsAnyOf(args[0], {"xgroup", "bitop", "msetex"}) ? 2 : 1;
+  if (key >= args.size() || IsAnyOf(args[0], {"flushall", "swapdb", "cluster", "trimslots"}))
+    return name;
+  return fmt::format("{} {} in database {}", name, QuoteKey(args[key]), database);
+}
+
+std::string NameRequest(std::string_view request, int64_t database) {
+  std::vector<std::string_view> args;
+  for (size_t at = request.find('$'); at < request.size() && args.size() < 3;) {
+    const size_t end = request.find("\r\n", at);
+    if (end == request.npos) break;
+    const int64_t bytes = resp::ParseInteger(request.substr(at + 1, end - at - 1)).value_or(0);
+    args.push_back(request.substr(end + 2, bytes));
+    at = end + args.back().size() + 4;
+  }
+  return NameCommand(args, database);
+}
+
+}  // namespace kdb::migrate::follow
