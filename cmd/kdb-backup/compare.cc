@@ -8,9 +8,7 @@
 #include <thread>
 
 #include "cmd/kdb-backup/print.h"
-#include "pkg/base/host_port.h"
 #include "pkg/base/status.h"
-#include "pkg/client/connection.h"
 #include "pkg/migrate/compare/compare.h"
 
 namespace kdb {
@@ -48,39 +46,16 @@ class ProgressBar {
   bool is_drawn_ = false;
 };
 
-absl::StatusOr<std::string> AddressOf(std::string_view flag, const std::string& text) {
-  // The message leaves out the text, which may have a password.
-  if (text.find_first_of("/@") != std::string::npos) {
-    return absl::InvalidArgumentError(fmt::format(
-        "{0} takes host:port, not a URL; use {0}-user, {0}-password and {0}-tls", flag));
-  }
-  const bool has_port = text.find(':') != std::string::npos && !text.ends_with(']');
-  std::string address = has_port ? text : text + ":6379";
-  if (const absl::Status valid = CheckPeerAddress(address); !valid.ok()) {
-    return absl::InvalidArgumentError(fmt::format("{}: {}", flag, std::string(valid.message())));
-  }
-  return address;
-}
-
-absl::StatusOr<compare::Access> AccessOf(const std::string& side,
-                                         const CompareFlags::Login& login) {
-  tls::Policy tls;
-  if (login.tls || login.tls_files.any()) {
-    KDB_ASSIGN_OR_RETURN(tls, tls::LoadClient(login.tls_files, SystemClock().WallMillis() / 1000));
-  }
-  return compare::Access{side, login.user, login.password, [tls](const std::string& address) {
-                           return client::Connect(address, kReplyTimeout, tls);
-                         }};
-}
-
 absl::StatusOr<compare::Options> OptionsOf(const CompareFlags& flags) {
   compare::Options options;
   for (const std::string& source : flags.sources) {
     KDB_ASSIGN_OR_RETURN(options.sources.emplace_back(), AddressOf("--from", source));
   }
   KDB_ASSIGN_OR_RETURN(options.target, AddressOf("--to", flags.target));
-  KDB_ASSIGN_OR_RETURN(options.source_access, AccessOf("source", flags.source_login));
-  KDB_ASSIGN_OR_RETURN(options.target_access, AccessOf("target", flags.target_login));
+  KDB_ASSIGN_OR_RETURN(options.source_access,
+                       AccessOf("source", flags.source_login, kReplyTimeout));
+  KDB_ASSIGN_OR_RETURN(options.target_access,
+                       AccessOf("target", flags.target_login, kReplyTimeout));
   if (!(flags.tolerance_seconds >= 0 && flags.wait_seconds >= 0)) {  // CLI11's range passes NaN
     return absl::InvalidArgumentError("--tolerance and --wait take a number of seconds");
   }

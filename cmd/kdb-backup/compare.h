@@ -5,18 +5,11 @@
 #include <string>
 #include <vector>
 
-#include "pkg/tls/files.h"
+#include "cmd/kdb-backup/login.h"
 
 namespace kdb {
 
 struct CompareFlags {
-  struct Login {
-    std::string user;
-    std::string password;
-    bool tls = false;
-    tls::ClientFiles tls_files;
-  };
-
   std::vector<std::string> sources;
   std::string target;
   Login source_login;

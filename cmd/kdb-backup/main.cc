@@ -9,6 +9,7 @@
 #include <string>
 
 #include "cmd/kdb-backup/compare.h"
+#include "cmd/kdb-backup/follow.h"
 #include "cmd/kdb-backup/import.h"
 #include "cmd/kdb-backup/print.h"
 #include "cmd/kdb-backup/verbs.h"
@@ -34,9 +35,9 @@ void AddDatabases(CLI::App& verb, std::vector<std::string>& databases) {
 }
 
 CLI::App* AddImport(CLI::App& app, ImportFlags& flags) {
-  CLI::App* verb =
-      app.add_subcommand("import", "Check an RDB file of Redis or Valkey, and load it");
-  verb->add_option("FILE", flags.path, "The RDB file, such as dump.rdb")->required();
+  CLI::App* verb = app.add_subcommand(
+      "import", "Check an RDB file of Redis or Valkey, and load it; or follow a running server");
+  verb->add_option("FILE", flags.path, "The RDB file, such as dump.rdb");
   verb->add_option("--to", flags.address, "host:port of a proxy, as Redis clients use it")
       ->required();
   verb->add_option("--user", flags.user, "The user to log in as")->envname("KDB_USER");
@@ -60,8 +61,7 @@ CLI::App* AddImport(CLI::App& app, ImportFlags& flags) {
 }
 
 // `flag` is --from or --to, and `variable` the start of the names in the environment.
-void AddLogin(CLI::App& verb, const std::string& flag, const std::string& variable,
-              CompareFlags::Login& login) {
+void AddLogin(CLI::App& verb, const std::string& flag, const std::string& variable, Login& login) {
   verb.add_option(flag + "-user", login.user, "The user to log in as")->envname(variable + "USER");
   verb.add_option(flag + "-password", login.password, "Its password")
       ->envname(variable + "PASSWORD");
@@ -71,6 +71,46 @@ void AddLogin(CLI::App& verb, const std::string& flag, const std::string& variab
       ->envname(variable + "CACERT");
   verb.add_option(flag + "-cert", login.tls_files.certificate, "File with a client certificate");
   verb.add_option(flag + "-key", login.tls_files.key, "File with its key");
+}
+
+void AddFollow(CLI::App& verb, FollowFlags& flags) {
+  verb.option_defaults()->group("From a running server");
+  CLI::Option* follow = verb.add_flag(
+      "--follow",
+      "Copy the data of --from, and then its writes. Type switch (or send SIGUSR1) to switch, and "
+      "done (SIGUSR2) when all clients have moved. Exit code: 0 switched, 1 stopped, 2 different, "
+      "3 needs --restart, 4 a write may have come after the switch");
+  for (const char* other : {"FILE", "--db", "--replace", "--keep-existing", "--skip"}) {
+    follow->excludes(verb.get_option(other));
+  }
+  follow->needs(
+      verb.add_option(
+              "--from", flags.source,
+              "redis://host:port, or rediss:// for TLS. One node stands for its Redis Cluster")
+          ->check(RefuseBlank)
+          ->needs(follow));
+  AddLogin(verb, "--from", "KDB_FROM_", flags.source_login);
+  verb.add_option("--scratch", flags.scratch, "Directory with room for the snapshot and the spool")
+      ->envname("TMPDIR")
+      ->capture_default_str();
+  verb.add_option("--max-spool", flags.max_spool, "Bounds the writes that wait there")
+      ->capture_default_str()
+      ->needs(follow);
+  verb.add_option("--patience", flags.patience_seconds,
+                  "Seconds to wait for a lost source or proxy")
+      ->check(CLI::Range(1, 86400))
+      ->capture_default_str()
+      ->needs(follow);
+  verb.add_flag("--restart", flags.restart,
+                "Empty a target that has an unfinished import, and start again")
+      ->needs(follow);
+  verb.add_flag("--switch", flags.switches, "Switch as soon as the target has caught up")
+      ->needs(follow);
+  verb.add_option("--control", flags.control, "File whose content counts as typed when it changes")
+      ->needs(follow);
+  verb.add_option("--http", flags.http, "host:port for /metrics and /livez")->needs(follow);
+  verb.add_option("--report", flags.report, "File that gets the result as a line of JSON")
+      ->needs(follow);
 }
 
 CLI::App* AddCompare(CLI::App& app, CompareFlags& flags) {
@@ -311,12 +351,18 @@ int main(int argc, char** argv) {
   app.require_subcommand(1);
   kdb::Verbs verbs(app);
   kdb::ImportFlags import_flags;
-  const CLI::App* import_verb = kdb::AddImport(app, import_flags);
+  CLI::App* import_verb = kdb::AddImport(app, import_flags);
+  kdb::FollowFlags follow_flags;
+  kdb::AddFollow(*import_verb, follow_flags);
   kdb::CompareFlags compare_flags;
   const CLI::App* compare_verb = kdb::AddCompare(app, compare_flags);
   CLI11_PARSE(app, argc, argv);
 
   if (compare_verb->parsed()) return kdb::Compare(compare_flags);
+  if (import_verb->count("--follow") > 0) return kdb::Follow(import_flags, follow_flags);
+  if (import_verb->parsed() && import_verb->count("FILE") == 0) {
+    return app.exit(CLI::RequiredError("FILE, or --from with --follow,"));
+  }
   absl::Status status = import_verb->parsed() ? kdb::Import(import_flags) : verbs.Run();
   if (std::ferror(stdout) != 0) {
     status.Update(absl::UnknownError("the work is done, but standard output could not be written"));

@@ -1,0 +1,92 @@
+#include "cmd/kdb-backup/follow.h"
+
+#include <fmt/format.h>
+
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <string_view>
+
+#include "cmd/kdb-backup/follow_runtime.h"
+#include "cmd/kdb-backup/invocation.h"
+#include "cmd/kdb-backup/print.h"
+#include "pkg/base/random.h"
+#include "pkg/base/size_text.h"
+#include "pkg/base/status.h"
+#include "pkg/migrate/follow/follow.h"
+#include "pkg/migrate/follow/url.h"
+#include "pkg/obs/admin_http.h"
+
+namespace kdb {
+namespace {
+
+namespace follow = migrate::follow;
+
+// A proxy answers within its deadline, 10 s by default. A command in steps can take longer.
+constexpr std::chrono::seconds kFollowTargetTimeout(60);
+constexpr std::chrono::seconds kFollowSourceTimeout(20);
+
+// Returns the address, and puts what else the URL has into `login`.
+absl::StatusOr<std::string> ApplyUrl(std::string_view flag, const std::string& text, Login& login) {
+  const absl::StatusOr<follow::Url> url = follow::ParseUrl(text);
+  if (!url.ok()) {
+    return absl::InvalidArgumentError(fmt::format("{}: {}", flag, follow::MessageOf(url.status())));
+  }
+  if (!url->user.empty()) login.user = url->user;
+  if (!url->password.empty()) login.password = url->password;
+  login.tls |= url->tls;
+  return AddressOf(flag, url->address);
+}
+
+absl::StatusOr<follow::Options> FollowOptionsOf(const ImportFlags& target,
+                                                const FollowFlags& flags) {
+  follow::Options options;
+  Login from = flags.source_login;
+  Login to{target.user, target.password, target.tls, target.tls_files};
+  KDB_ASSIGN_OR_RETURN(options.source, ApplyUrl("--from", flags.source, from));
+  KDB_ASSIGN_OR_RETURN(options.target, ApplyUrl("--to", target.address, to));
+  KDB_ASSIGN_OR_RETURN(options.source_access, AccessOf("source", from, kFollowSourceTimeout));
+  KDB_ASSIGN_OR_RETURN(options.target_access, AccessOf("target", to, kFollowTargetTimeout));
+  const absl::StatusOr<uint64_t> spool = ParseSize(flags.max_spool);
+  if (!spool.ok())
+    return absl::InvalidArgumentError("--max-spool: " + follow::MessageOf(spool.status()));
+  if (*spool < (64 << 10)) return absl::InvalidArgumentError("--max-spool is at least 64KiB");
+  options.max_spool_bytes = *spool;
+  options.run_id = SystemSeed();
+  options.restarts = flags.restart;
+  options.switches = flags.switches;
+  return options;
+}
+
+absl::StatusOr<follow::Result> RunFollow(const ImportFlags& target, const FollowFlags& flags,
+                                         obs::Registry& metrics) {
+  KDB_ASSIGN_OR_RETURN(const follow::Options options, FollowOptionsOf(target, flags));
+  const std::unique_ptr<follow::Runtime> runtime = NewFollowRuntime(flags, metrics);
+  std::unique_ptr<obs::AdminHttp> http;
+  if (!flags.http.empty()) {
+    const auto fine = [] { return absl::OkStatus(); };
+    KDB_ASSIGN_OR_RETURN(http, obs::AdminHttp::Start(flags.http, metrics, {fine, fine, fine}));
+  }
+  return follow::Follow(options, *runtime);
+}
+
+}  // namespace
+
+int Follow(const ImportFlags& target, const FollowFlags& flags) {
+  BlockFollowSignals();
+  BackupFlags reporting;
+  reporting.report = flags.report;
+  Invocation run(reporting);
+  const absl::StatusOr<follow::Result> ran = RunFollow(target, flags, run.metrics());
+  const follow::Result result =
+      ran.value_or(follow::Result{follow::Ending::kStopped, follow::MessageOf(ran.status())});
+  const bool switched = result.ending == follow::Ending::kSwitched;
+  run.Note("phase", switched ? "switched" : "failed");
+  const absl::Status reported =
+      run.WriteReport(switched ? absl::OkStatus() : absl::UnknownError(result.error));
+  if (!reported.ok()) Print(stderr, "warning: {}\n", follow::MessageOf(reported));
+  if (!switched) Print(stderr, "kdb-backup: {}\n", result.error);
+  return static_cast<int>(result.ending);
+}
+
+}  // namespace kdb
