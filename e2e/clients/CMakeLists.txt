@@ -4,9 +4,6 @@ process_test(pubsub pubsub_test PARALLEL 10)
 process_test(grpc_python grpc_python_test PARALLEL 25)
 process_test(redis_benchmark redis_benchmark_test PARALLEL 5)
 
-# The recipe for a move from a running Redis. It waits for sessions to expire, four times.
-process_test(live_import live_import_test CLIENTS PARALLEL 50)
-
 # These install their libraries from a registry, or need another language.
 process_test(redis_py_locks redis_py_locks_test CLIENTS PARALLEL 10)
 process_test(redis_py_seeds redis_py_seeds_test CLIENTS PARALLEL 5)

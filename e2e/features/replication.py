@@ -1,4 +1,4 @@
-"""Captures what a Redis sends to its replicas, and runs kdb-backup against it. The product itself has no such client."""
+"""Runs kdb-backup against real Redis servers."""
 
 import os
 import pathlib
@@ -7,14 +7,11 @@ from collections.abc import Callable, Sequence
 
 from e2e.harness import Test, instrumented
 from e2e.harness.cluster import Failure, die_with_parent
-from e2e.harness.redis_client import Client, ErrorReply, command
+from e2e.harness.redis_client import Client, ErrorReply
 from e2e.harness.redis_server import redis_7_4, redis_8, valkey_9
 
 SOURCES: dict[str, Callable[[], pathlib.Path]] = {"redis-7.4": redis_7_4, "redis-8": redis_8, "valkey-9": valkey_9}
-# Without a diskless transfer, the snapshot begins with its length. Without pings, only writes advance the offset.
-PRIMARY = {"save": "", "repl-diskless-sync": "no", "repl-ping-replica-period": 3600, "repl-timeout": 7200}
-
-Command = list[bytes]
+PRIMARY = {"save": "", "repl-diskless-sync": "no", "repl-diskless-sync-delay": 0, "repl-backlog-size": "64mb"}
 
 
 def info(client: Client, section: str) -> dict[str, str]:
@@ -23,39 +20,6 @@ def info(client: Client, section: str) -> dict[str, str]:
 
 def offset_of(primary: Client) -> int:
     return int(info(primary, "replication")["master_repl_offset"])
-
-
-class ReplicaLink(Client):
-    """Asks for a full synchronization, and writes the snapshot to `path`. Without one, call save_snapshot() before read_to()."""
-
-    def __init__(self, port: int, path: pathlib.Path | None = None) -> None:
-        super().__init__(port)
-        # Valkey sends expiring fields only to a replica of version 9. Redis refuses the option.
-        self.run("REPLCONF", "version", "9.0.0")
-        self.send(command("PSYNC", "?", -1))
-        self.offset = int(self._line().split()[2])
-        if path is not None:
-            self.save_snapshot(path)
-
-    def save_snapshot(self, path: pathlib.Path) -> None:
-        path.write_bytes(self.reader.read(int(self._line()[1:])))
-
-    def _line(self) -> bytes:
-        """Skips the empty lines that the primary sends while it saves."""
-        while (line := self.reader.readline()) == b"\n":
-            pass
-        if not line.startswith((b"+FULLRESYNC", b"$")):
-            raise Failure(f"the primary answered PSYNC with {line!r}")
-        return line
-
-    def read_to(self, offset: int) -> list[Command]:
-        commands = []
-        while self.offset < offset:
-            args = self.reply()
-            self.offset += len(command(*args))
-            if args[0].upper() not in (b"PING", b"REPLCONF"):
-                commands.append(args)
-        return commands
 
 
 def apply(client: Client, commands: Sequence[Sequence[object]]) -> None:

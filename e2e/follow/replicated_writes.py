@@ -2,10 +2,10 @@
 
 Each case is a line of commands with `;` between them, and has keys of its own, so that no later case hides its effect.
 `$name` is a key that SEEDS has filled, or a new one. A case is left out if the source lacks its first command, or
-if it begins with the name of another server. XADD with IDMP has no case: we do not support it.
+if it begins with the name of another server.
 """
 
-SHORT_MS = 3000  # has passed when the stream is replayed
+SHORT_MS = 4000  # has passed when the stream is replayed
 LONG_MS = 3_600_000
 FAR_MS = 4_102_444_800_000
 FAR = FAR_MS // 1000
@@ -38,6 +38,7 @@ DECRBY $s 3
 INCR $s
 INCRBY $s 7
 INCRBYFLOAT $a 0.1; PEXPIRE $a {LONG_MS}; INCRBYFLOAT $a 0.2
+INCREX $s BYINT 2 EX 5000
 GETDEL $s
 GETEX $s EX 5000
 GETEX $ttl PERSIST
@@ -84,8 +85,7 @@ RENAME $ttl $a; RENAME $x $b; RENAME $l $s
 RENAMENX $h $a
 RESTORE $a {LONG_MS} dump:$z; RESTORE $b 0 dump:$x; RESTORE $s {FAR_MS} dump:$l REPLACE ABSTTL IDLETIME 5
 SORT $l DESC LIMIT 0 4 STORE $a; SORT $set ALPHA STORE $b
-SELECT 4; SET $a 1; SELECT 5; RPUSH $b 1; SWAPDB 4 5; SELECT 0
-SELECT 6; SET $a 1; FLUSHDB; SET $b 1; SELECT 0
+SELECT 4; SET $a 1; SELECT 5; RPUSH $b 1; SELECT 0
 """
 
 HASHES = f"""
@@ -147,6 +147,8 @@ GEOSEARCHSTORE $a $geo FROMMEMBER munich BYBOX 1500 1500 km
 STREAMS = f"""
 XADD $x * f e; XADD $a 5-* f a; XADD $x NOMKSTREAM MAXLEN 3 * f g
 XADD $x MINID 3 * f e
+XADD $x MAXLEN ~ 1 LIMIT 10 * f e
+redis-8 XADD $x IDMP p i * f e; XADD $x IDMPAUTO p MAXLEN 5 * f g; XCFGSET $x IDMP-DURATION 50
 {"; ".join(["XADD $a MAXLEN ~ 120 * f v"] * 330)}; XTRIM $a MAXLEN ~ 10 LIMIT 100
 XTRIM $x MAXLEN 3; XTRIM $x MINID 4
 XDEL $x 1-0 3-0

@@ -1,0 +1,115 @@
+"""Follows a source under load into two groups. The tool, its proxy and leaders are killed at random times, and slots move.
+
+After the switch, `compare` finds no difference, and each counter equals the increments that the source acknowledged.
+"""
+
+import pathlib
+import re
+import time
+
+from e2e.features.replication import SOURCES
+from e2e.follow.application import Application
+from e2e.follow.stage import PRIMARY_TAGS, staged
+from e2e.follow.tool import MAY_MOVE, NEEDS_RESTART, WAIT_S
+from e2e.harness import run
+from e2e.harness.cluster import wait_for
+from e2e.harness.two_groups import slot_of
+
+CLUSTER = "redis-cluster"
+FOLLOWS = re.compile("caught up;|following:|resuming an earlier import")
+
+
+class Round:
+    def __init__(self, stage, sources):
+        self.stage, self.test, self.cluster, self.source = stage, stage.test, stage.cluster, sources[0]
+        self.applications = []
+        for source, tag in zip(sources, PRIMARY_TAGS if len(sources) > 1 else [""]):
+            source.repeat(self.test.args.keys, f"'set', '{tag}user:' .. n, n")
+            source.repeat(self.test.args.keys, f"'rpush', '{tag}long', n")
+            self.applications.append(Application(stage, source, tag))
+        self.start()
+
+    def start(self, *flags):
+        self.tool = self.stage.follow(self.source, *flags).prints("source 127.0.0.1")
+
+    def kill_tool(self):
+        """Only a tool that was still loading may need to start again."""
+        self.tool.until("its kill", lambda: not self.tool.ended())
+        self.tool.kill()
+        had_loaded = FOLLOWS.search(self.tool.output())
+        self.tool = self.stage.follow(self.source)
+        if had_loaded:
+            self.tool.prints("resuming an earlier import")
+            self.test.add(resumed=1)
+            return
+        wait_for("the tool's decision", lambda: self.tool.ended() or FOLLOWS.search(self.tool.output()), WAIT_S)
+        if self.tool.ended():
+            self.tool.ends(NEEDS_RESTART, "--restart")
+            self.start("--restart")
+            self.test.add(restarted=1)
+
+    def kill_server(self, name):
+        self.cluster.wait_restarted(self.cluster.kill([name]))
+        self.cluster.wait_ready()
+
+    def kill_proxy(self):
+        self.kill_server("proxy-0")
+
+    def kill_leader(self):
+        self.kill_server(self.cluster.leader(self.test.random.choice((1, 2)))["name"])
+
+    def move(self):
+        """Moves counters, and a key with the tool's offset, to one group and then to the other."""
+        keys = [*sorted(self.stage.ours.run("KEYS", "__kdb-import__*"))[:1], *(f"count:{n}" for n in range(8))]
+        for group in self.test.random.sample("12", 2):
+            self.cluster.ctl_until_done("shard", "move", group, ",".join({str(slot_of(key)) for key in keys}))
+
+    def strike(self, fault, within_s):
+        time.sleep(self.test.random.uniform(0, within_s))
+        self.test.say(fault.__name__)
+        fault()
+        self.test.add(**{fault.__name__: 1})
+
+    def play(self):
+        faults = [self.kill_tool, self.kill_proxy, self.kill_leader, self.move]
+        self.tool.until("the first keys", lambda: int(self.stage.ours.run("DBSIZE")[1:]) > 10)
+        self.strike(self.test.random.choice(faults), 0.05)
+        self.tool.prints("caught up;")
+        for _ in range(self.test.args.faults):
+            for fault in self.test.random.sample(faults, len(faults)):
+                self.strike(fault, 0.6)
+        self.tool.enter("switch")
+        self.tool.prints(self.test.random.choice(("comparing all keys", "paused the source")))
+        self.strike(self.test.random.choice((self.kill_proxy, self.kill_leader)), 0.1)
+        self.tool.prints(MAY_MOVE)
+        for application in self.applications:
+            application.leave()
+        self.tool.confirm()
+        self.stage.check_switched(self.source)
+        for application in self.applications:
+            application.check_counters()
+
+
+def start_sources(stage, name):
+    if name == CLUSTER:
+        return stage.primaries()
+    program = SOURCES[name]() if name in SOURCES else pathlib.Path(name)
+    return [stage.source(program, repl_diskless_sync=stage.test.random.choice(("yes", "no")))]
+
+
+def kills(test):
+    with staged(test) as stage:
+        for name in test.args.sources * test.args.rounds:
+            test.say(name)
+            with stage.scene():
+                Round(stage, start_sources(stage, name)).play()
+
+
+def add_arguments(parser):
+    parser.add_argument("--sources", nargs="+", default=[*SOURCES, CLUSTER], help="of %(default)s, or the path of a redis-server")
+    parser.add_argument("--rounds", type=int, default=1, help="imports from each source")
+    parser.add_argument("--faults", type=int, default=1, help="of each kind in an import")
+    parser.add_argument("--keys", type=int, default=5000, help="that no writer changes")
+
+
+run(kills, add_arguments)
