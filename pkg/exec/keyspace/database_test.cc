@@ -98,5 +98,37 @@ TEST_F(DatabaseTest, AnEarlierLevelHasOneDatabase) {
   EXPECT_EQ(shard_("MOVE a 1"), "-ERR DB index is out of range\r\n");
 }
 
+// After a flush, the engine would walk the deleted records of all later slots.
+TEST_F(DatabaseTest, ExpiryReadsOneSlotAtATime) {
+  struct NarrowReader final : storage::Reader {
+    explicit NarrowReader(const storage::Reader& base) : reader(base) {}
+    absl::StatusOr<bool> Get(std::string_view key, std::string* value) const override {
+      return reader.Get(key, value);
+    }
+    std::unique_ptr<storage::Iterator> NewIterator(std::string_view lower,
+                                                   std::string_view upper) const override {
+      ++ranges;
+      EXPECT_EQ(lower.substr(0, sizeof(shard::Slot)), upper.substr(0, sizeof(shard::Slot)));
+      return reader.NewIterator(lower, upper);
+    }
+    const storage::Reader& reader;
+    mutable int ranges = 0;
+  };
+  const NarrowReader reader(shard_.engine());
+  ExpiryBounds expiries;
+  expiries.Lower({3, 0}, 1);
+  expiries.Lower({64, 1}, 1);
+  Environment env{.reader = reader,
+                  .owned = shard_.owned(),
+                  .counts = shard_.counts(),
+                  .limits = {},
+                  .max_op_bytes = SIZE_MAX,
+                  .now_ms = shard_.now_ms(),
+                  .expiries = &expiries};
+  shard::Slot slot = 0;
+  EXPECT_EQ(DeleteExpired(env, 10, SIZE_MAX, &slot, [](auto) {}).value(), 0u);
+  EXPECT_EQ(reader.ranges, 2);
+}
+
 }  // namespace
 }  // namespace kdb::exec

@@ -11,35 +11,34 @@ namespace {
 
 // Adds the keys of a partition that are due until there are `limit`.
 absl::Status DueKeys(const Environment& env, Partition partition, size_t limit,
-                     storage::Iterator& it, std::vector<DueKey>* keys) {
-  std::string begin;
+                     std::vector<DueKey>* keys) {
+  std::string begin, end;
   ExpiryKey(partition, env.expiries->of(partition), {}, &begin);
-  const std::string_view index = std::string_view(begin).substr(0, kKeyPrefixBytes);
+  // Without this bound, each seek after a flush would walk the deleted records of all later slots.
+  RecordEnd(partition, RecordKind::kExpiry, &end);
+  const auto it = env.reader.NewIterator(begin, end);
   int64_t next = kNoExpiry;
-  for (it.Seek(begin); it.Valid() && it.key().starts_with(index); it.Next()) {
-    const int64_t time = TimeOfExpiryKey(it.key());
+  for (it->SeekToFirst(); it->Valid(); it->Next()) {
+    const int64_t time = TimeOfExpiryKey(it->key());
     if (time > HiddenUntil(env) || keys->size() == limit) {
       next = time;
       break;
     }
-    keys->push_back({std::string(it.key().substr(kExpiryPrefixBytes)), partition.database});
+    keys->push_back({std::string(it->key().substr(kExpiryPrefixBytes)), partition.database});
   }
   env.expiries->Found(partition, next);
-  return it.status();
+  return it->status();
 }
 
 absl::StatusOr<std::vector<DueKey>> AllDueKeys(const Environment& env, size_t limit,
                                                shard::Slot* slot) {
   std::vector<DueKey> keys;
-  std::string end;
-  SlotPrefix(shard::kSlots, &end);
-  const auto it = env.reader.NewIterator({}, end);
   for (int visited = 0; visited < shard::kSlots && keys.size() < limit; ++visited) {
     *slot %= shard::kSlots;
     for (const Partition partition : PartitionsOf(*slot)) {
       if (!env.owned[*slot]) env.expiries->Found(partition, kNoExpiry);
       if (env.expiries->of(partition) > HiddenUntil(env) || env.lent[*slot]) continue;
-      KDB_RETURN_IF_ERROR(DueKeys(env, partition, limit, *it, &keys));
+      KDB_RETURN_IF_ERROR(DueKeys(env, partition, limit, &keys));
     }
     if (keys.size() < limit) *slot = (*slot + 1) % shard::kSlots;
   }
