@@ -24,9 +24,9 @@ def move(cluster, gid, slots, *options):
 
 
 @contextlib.contextmanager
-def two_groups(test):
+def two_groups(test, kv_flags=()):
     """A cluster with two proxies. Group 1 owns the LOW slots, and group 2 the HIGH ones."""
-    with Cluster(test.build, test.work / "cluster", proxies=2, groups=2) as cluster:
+    with Cluster(test.build, test.work / "cluster", proxies=2, groups=2, kv_flags=kv_flags) as cluster:
         move(cluster, 2, HIGH)
         yield cluster
 
@@ -39,7 +39,9 @@ def _stripes(third):
 class Jobs:
     """Gives job numbers to the producer in the background. Leaving the context closes the producer's input."""
 
-    def __init__(self, journal, programs):
+    def __init__(self, journal, programs, per_step):
+        self._per_step = per_step
+        self._backlog = min(BACKLOG, per_step)
         self.journal = journal
         self.programs = programs
         self.in_doubt = set()  # The producer may have sent these twice, because it lost a reply.
@@ -59,7 +61,7 @@ class Jobs:
     def _feed(self):
         with contextlib.suppress(BrokenPipeError), self.programs[0].process.stdin as pipe:  # check_running() reports its end
             while not self._stop.wait(1 / JOBS_PER_S):
-                count = BURST if self._burst.is_set() else int(self._fed - self.journal.count("ran") < BACKLOG)
+                count = BURST if self._burst.is_set() else int(self._fed - self.journal.count("ran") < self._backlog)
                 pipe.write(b"".join(b"%d\n" % (self._fed + n + 1) for n in range(count)))
                 self._fed += count
                 if count == BURST:
@@ -77,7 +79,7 @@ class Jobs:
     def await_more(self, what):
         """Waits until jobs that are sent from now on have run."""
         earlier = self.journal.jobs("sent").keys()
-        self._await(f"{JOBS_PER_STEP} jobs after {what}", lambda: len(self.journal.jobs("ran").keys() - earlier) >= JOBS_PER_STEP, step=0.05)
+        self._await(f"{self._per_step} jobs after {what}", lambda: len(self.journal.jobs("ran").keys() - earlier) >= self._per_step, step=0.05)
 
     def _await(self, what, condition, step):
         def holds():
@@ -96,10 +98,10 @@ def run_jobs(test, database, producer, worker=None, env=None, complaint=None, af
     `afterwards` gets the cluster when the jobs are done.
     """
     with two_groups(test) as cluster:
-        jobs = _play(test, cluster, database, producer, worker, env, complaint, [_kill_leader(1), _swap_slots, _kill_leader_in_move(2, 1, LOW)])
+        jobs = _play(test, cluster, database, producer, worker, env, complaint, two_group_steps())
         if afterwards:
             afterwards(cluster)
-    _check_runs(test, jobs, at_least_once=False)
+    check_runs(test, jobs, at_least_once=False)
 
 
 def run_untagged_jobs(test, queue, at_least_once=False, recovers_jobs=False):
@@ -115,23 +117,35 @@ def run_untagged_jobs(test, queue, at_least_once=False, recovers_jobs=False):
             move(cluster, gid, _stripes(gid))
         jobs = _play(test, cluster, 0, queue.producer, queue.worker, queue.env, queue.complaint, steps)
         _check_rounds(test, cluster)
-    _check_runs(test, jobs, at_least_once)
+    check_runs(test, jobs, at_least_once)
+
+
+def two_group_steps():
+    """Each step gets the cluster and the Jobs, and returns what it has done."""
+    return [_kill_leader(1), _swap_slots, _kill_leader_in_move(2, 1, LOW)]
 
 
 def _play(test, cluster, database, producer, worker, env, complaint, steps):
-    """Each step gets the cluster and the Jobs, and returns what it has done."""
-    journal = Journal(test.work / "journal")
+    with running(test, cluster, database, producer, worker, env, complaint) as jobs:
+        for step in steps:
+            what = step(cluster, jobs)
+            jobs.await_more(what)
+            test.say(f"after {what}, {jobs.journal.count('ran')} jobs have run")
+    return jobs
+
+
+@contextlib.contextmanager
+def running(test, cluster, database, producer, worker, env, complaint, prefix="", per_step=JOBS_PER_STEP):
+    """Yields the Jobs once some have run, and waits for all of them at the end. `prefix` keeps the files of two queues apart."""
+    journal = Journal(test.work / f"{prefix}journal")
     urls = [f"redis://127.0.0.1:{port}/{database}" for port in cluster.redis_ports()]
     env = dict(os.environ, **(env or {}), PRODUCER_URL=urls[0], WORKER_URL=urls[1], JOURNAL=str(journal.path))
     with contextlib.ExitStack() as stack:
-        programs = [stack.enter_context(Program(test, name, argv, env))
+        programs = [stack.enter_context(Program(test, prefix + name, argv, env))
                     for name, argv in (("producer", producer), ("worker", worker)) if argv]
-        with Jobs(journal, programs) as jobs:
+        with Jobs(journal, programs, per_step) as jobs:
             jobs.await_more("the start")
-            for step in steps:
-                what = step(cluster, jobs)
-                jobs.await_more(what)
-                test.say(f"after {what}, {journal.count('ran')} jobs have run")
+            yield jobs
         programs[0].await_success()
         _await_rest(journal)
         for program in programs[1:]:
@@ -141,7 +155,6 @@ def _play(test, cluster, database, producer, worker, env, complaint, steps):
         for program in programs:
             if complaint and (found := complaint.search(program.output())):
                 raise Failure(f"the {program.name} logged {found[0]!r}, see {program.log}")
-    return jobs
 
 
 def _kill_leader(gid):
@@ -212,7 +225,7 @@ def _check_rounds(test, cluster):
         wait_for(f"{gauge} to reach 0", lambda g=gauge: not any(cluster.metric(name, g) for name in cluster.names("kv")), WAIT_S, step=0.1)
 
 
-def _check_runs(test, jobs, at_least_once):
+def check_runs(test, jobs, at_least_once):
     sent, ran = jobs.journal.jobs("sent"), jobs.journal.jobs("ran")
     repeated = {job for job, count in ran.items() if count > 1}
     test.add(jobs=len(sent), repeated=len(repeated))
