@@ -33,7 +33,7 @@ class Link {
   // The next two methods need this to be true.
   bool is_streaming() const { return is_streaming_; }
   std::unique_ptr<File> TakeSnapshot() { return std::move(snapshot_); }
-  // Of the first byte in the spool.
+  // Returns the position of the first byte in the spool.
   const Position& start() const { return start_; }
 
   Spool& spool() { return spool_; }

@@ -1,4 +1,4 @@
-// What the user asks of a live import, and how it can end.
+// Defines the options of a live import, and the ways it can end.
 #pragma once
 
 #include <cstdint>

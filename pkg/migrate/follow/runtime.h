@@ -1,4 +1,4 @@
-// What a live import needs from its process: time, threads, files and the user.
+// Gives a live import its clock, threads, files and user input.
 //
 // In this package, UNAVAILABLE means that another try may work, and DATA_LOSS that the import must
 // start again.

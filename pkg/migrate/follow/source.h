@@ -1,4 +1,4 @@
-// What a source says about itself, and the search for its primary.
+// Reads the replication state of a source, and finds its primary.
 #pragma once
 
 #include <cstdint>
