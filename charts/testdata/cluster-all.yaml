@@ -16,7 +16,7 @@ shards:
   resources: {requests: {cpu: 2, memory: 4Gi}, limits: {memory: 4294967296}}
 databases:
   - {number: 1, maxSize: 4294967296}
-  - {number: 2, maxSize: 500mb, whenFull: Evict, confirm: Evict-500mb}
+  - {number: 2, maxSize: 500mb, whenFull: Evict, confirm: db2-Evict-500mb}
 proxy:
   replicas: 5
   resources: {limits: {cpu: 1.5}}

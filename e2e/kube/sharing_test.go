@@ -180,7 +180,7 @@ func (e *env) limitDatabases(page *reader) {
 	const tooMany = 500
 	e.upgradeChart("--reuse-values", declare)
 	e.kubectl("wait", "kdb/my", "--for=condition=DatabasesLimited=False", "--timeout=2m")
-	if held := kind.ConditionOf(e.kdb("my").Status.Conditions, "DatabasesLimited"); !strings.Contains(held.Message, "confirm: Evict-1Mi") {
+	if held := kind.ConditionOf(e.kdb("my").Status.Conditions, "DatabasesLimited"); !strings.Contains(held.Message, "confirm: db2-Evict-1Mi") {
 		e.Errorf("database 2 has keys, but %s", held)
 	}
 	cache, queue := e.connectTo(6), e.connectTo(7)
@@ -195,7 +195,7 @@ func (e *env) limitDatabases(page *reader) {
 		}
 		return fmt.Sprint(err, "; ", size)
 	})
-	page.run(strings.Replace(page.block("Limits", 0), "Evict}", "Evict, confirm: Evict-5Gi}", 1))
+	page.run(strings.Replace(page.block("Limits", 0), "Evict}", "Evict, confirm: db2-Evict-5Gi}", 1))
 	if err := e.fillRandom(queue, tooMany); err != nil {
 		e.Errorf("database 7 has left the spec, but: %v", err)
 	}

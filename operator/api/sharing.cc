@@ -16,7 +16,7 @@ Sharing ParseSharing(const kube::Json& object) {
     if (entry == sharing.databases.end()) continue;
     DatabaseLimit& limit = entry->second;
     const std::string asked = kube::TextAt(held, "/confirm");
-    if (asked == limit.Confirmation() && asked != limit.confirm) {
+    if (asked == limit.Confirmation(entry->first) && asked != limit.confirm) {
       limit.held_back = kube::TextAt(held, "/message");
     }
   }

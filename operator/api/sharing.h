@@ -16,8 +16,10 @@ struct DatabaseLimit {
   std::string confirm;
   std::string held_back = {};  // from the status: why this very limit waits for a confirmation
 
-  // `confirm` must have this value. It repeats the limit, so a later change does not inherit it.
-  std::string Confirmation() const { return (evicts ? "Evict-" : "Refuse-") + max_size; }
+  // `confirm` must have this value. It repeats the entry, so it covers no later change or copy.
+  std::string Confirmation(uint32_t number) const {
+    return "db" + std::to_string(number) + (evicts ? "-Evict-" : "-Refuse-") + max_size;
+  }
 };
 
 enum class Balance { kUnset, kManual, kAuto };

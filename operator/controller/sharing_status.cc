@@ -71,7 +71,8 @@ kube::Json HeldLimits(const tasks::Scope& scope) {
     const std::string& message =
         scope.held_limits.contains(number) ? scope.held_limits.at(number) : limit.held_back;
     if (message.empty()) continue;
-    held.push_back({{"number", number}, {"confirm", limit.Confirmation()}, {"message", message}});
+    held.push_back(
+        {{"number", number}, {"confirm", limit.Confirmation(number)}, {"message", message}});
   }
   return held;
 }

@@ -75,14 +75,22 @@ TEST_F(SharingTest, StoredKeysBecomeACacheOnlyWithAConfirmationOfThatLimit) {
   Declare("5Gi", "Evict", "yes");
   EXPECT_FALSE(second_.evicts());
   EXPECT_EQ(Condition("DatabasesLimited"), "False ConfirmationNeeded");
-  EXPECT_THAT(Message("DatabasesLimited"), HasSubstr("`confirm: Evict-5Gi`"));
+  EXPECT_THAT(Message("DatabasesLimited"), HasSubstr("`confirm: db2-Evict-5Gi`"));
   EXPECT_EQ(Condition("Ready"), "True Healthy");
   EXPECT_THAT(Events(), ElementsAre("Warning ConfirmationNeeded"));
-  Declare("5Gi", "Evict", "Evict-5Gi");
+  Declare("5Gi", "Evict", "db2-Evict-5Gi");
   EXPECT_TRUE(second_.evicts());
-  Declare("5Mi", "Evict", "Evict-5Gi");
+  Declare("5Mi", "Evict", "db2-Evict-5Gi");
   EXPECT_EQ(second_.max_bytes(), 5 * kGi);
   EXPECT_THAT(Message("DatabasesLimited"), HasSubstr("more than 5Mi, so it would evict keys"));
+}
+
+TEST_F(SharingTest, AConfirmationCopiedFromAnotherDatabaseDoesNotCount) {
+  Start();
+  Fill(kGi);
+  Declare("5Gi", "Evict", "db1-Evict-5Gi");
+  EXPECT_FALSE(second_.evicts());
+  EXPECT_EQ(Condition("DatabasesLimited"), "False ConfirmationNeeded");
 }
 
 TEST_F(SharingTest, AQueueThatDrainsStillNeedsTheConfirmation) {

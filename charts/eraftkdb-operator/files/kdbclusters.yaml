@@ -313,10 +313,10 @@ spec:
                         default: Refuse
                       confirm:
                         description: >-
-                          Accepts that a database with keys becomes a cache, or gets a limit below its size. It repeats whenFull and
-                          maxSize, such as Evict-5Gi, so it does not cover a later change.
+                          Accepts that a database with keys becomes a cache, or gets a limit below its size. It repeats number, whenFull and
+                          maxSize, such as db2-Evict-5Gi, so it does not cover a later change or another database.
                         type: string
-                        maxLength: 40
+                        maxLength: 44
                 proxy:
                   description: The proxies. They hold no data, so their number can change at any time.
                   type: object

@@ -53,7 +53,7 @@ Outcome AskForConfirmation(uint32_t database, const api::DatabaseLimit& limit,
   return Fail("ConfirmationNeeded",
               fmt::format("database {} {}. The new limit is not set: correct its entry in "
                           "spec.databases, or add `confirm: {}` to it",
-                          database, danger, limit.Confirmation()));
+                          database, danger, limit.Confirmation(database)));
 }
 
 Outcome ChangeLimit(Scope& scope, const limitspb::Database& present,
@@ -68,8 +68,8 @@ Outcome ChangeLimit(Scope& scope, const limitspb::Database& present,
   if (present.max_bytes() == *bytes && present.evicts() == limit.evicts) return Done();
   // Another try would make a cache of a queue as soon as that is empty for a moment.
   if (!limit.held_back.empty()) return Fail("ConfirmationNeeded", limit.held_back);
-  const auto reply =
-      SendLimit(scope, database, *bytes, limit.evicts, limit.confirm == limit.Confirmation());
+  const auto reply = SendLimit(scope, database, *bytes, limit.evicts,
+                               limit.confirm == limit.Confirmation(database));
   if (!reply.ok()) return LimitError(database, reply.status());
   if (reply->outcome() == limitspb::SetReply::DONE) return Done();
   Outcome held = AskForConfirmation(database, limit, reply->outcome());

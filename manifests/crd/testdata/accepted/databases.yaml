@@ -6,7 +6,7 @@ spec:
   shards: {balance: Auto}
   databases:
     - {number: 1, maxSize: 5G}
-    - {number: 2, maxSize: 5Gi, whenFull: Evict, confirm: Evict-5Gi}
+    - {number: 2, maxSize: 5Gi, whenFull: Evict, confirm: db2-Evict-5Gi}
     - {number: 3, maxSize: 500mb}
     - {number: 4, maxSize: 1.5 GiB}
     - {number: 15, maxSize: 5368709120}
