@@ -86,6 +86,21 @@ std::optional<Event> ImportEvent(const api::Cluster& cluster, const kube::Json& 
   return Event{phase == "Failed", "Import" + phase, message};
 }
 
+// The Job goes with its source, and nothing else renews the source's pause.
+std::optional<Event> AbandonedImportEvent(const api::Cluster& cluster) {
+  const kube::Json& before = kube::PartAt(cluster.status, "/import");
+  const std::string source = TextAt(before, "/from");
+  const std::string phase = TextAt(before, "/phase");
+  if (!kube::At<bool>(before, "/clientsMayMove", false) || phase == "Switched" ||
+      phase == "Failed" || (cluster.live_import && cluster.live_import->from == source)) {
+    return std::nullopt;
+  }
+  return Event{true, "ImportAbandoned",
+               "clients were told to move, but spec.import no longer names " + source +
+                   ". Its pause ends, and nothing copies writes in either direction: "
+                   "point all clients at one side now"};
+}
+
 void AddSharingEvents(const api::Cluster& cluster, const kube::Json& status,
                       std::vector<Event>* events) {
   for (const char* type : {"DatabasesLimited", "Balanced"}) {
@@ -109,11 +124,11 @@ void AddSharingEvents(const api::Cluster& cluster, const kube::Json& status,
 std::vector<Event> EventsOf(const api::Cluster& cluster, const tasks::Pass& pass,
                             const kube::Json& status) {
   std::vector<Event> events;
-  for (const auto& event :
-       {ReadyEvent(cluster, pass.Worst(tasks::Concern::kHealth), status),
-        ScalingEvent(cluster, pass.Worst(tasks::Concern::kScaling), status),
-        RoundsEvent(cluster, status), BackupEvent(cluster, status), RestoreEvent(cluster, status),
-        RescueEvent(cluster, status), ImportEvent(cluster, status)}) {
+  for (const auto& event : {ReadyEvent(cluster, pass.Worst(tasks::Concern::kHealth), status),
+                            ScalingEvent(cluster, pass.Worst(tasks::Concern::kScaling), status),
+                            RoundsEvent(cluster, status), BackupEvent(cluster, status),
+                            RestoreEvent(cluster, status), RescueEvent(cluster, status),
+                            ImportEvent(cluster, status), AbandonedImportEvent(cluster)}) {
     if (event) events.push_back(*event);
   }
   AddSharingEvents(cluster, status, &events);

@@ -6,6 +6,7 @@
 #include "operator/controller/backup_fixture_test.h"
 #include "operator/resources/backup.h"
 #include "operator/tasks/scaling_checks.h"
+#include "pkg/acl/user.h"
 
 namespace kdb::controller {
 namespace {
@@ -50,6 +51,31 @@ class ImportTest : public BackupFixture {
     return kube::AnnotationOf(Get(kube::kPod, pod_), resources::kImportStepAnnotation);
   }
   std::string Phase() { return StatusText("/import/phase"); }
+  void EndBesideSidecar(int code, const char* report) {
+    Json patch = Json::parse(R"({"status": {"containerStatuses": [
+        {"name": "backup"}, {"name": "mesh", "state": {"running": {"startedAt": "now"}}}]}})");
+    patch["status"]["containerStatuses"][0]["state"]["terminated"] = {{"exitCode", code},
+                                                                      {"message", report}};
+    Patch(kube::kPod, pod_, patch);
+    Rounds(2);
+  }
+  void RedefineDefault(const char* rules) {
+    servers_.catalog.clear_users();
+    catalog::User& user = *servers_.catalog.add_users();
+    user.set_name("default");
+    user.set_rules(acl::User::Parse(rules).value().Text());
+    Rounds(3);
+  }
+  // Returns "SECRET/KEY" of the password for the proxies.
+  std::string Login() {
+    const Json pod = PodTemplate(kube::kJob, kJob);
+    for (const Json& each : kube::PartAt(pod, "/spec/containers/0/env")) {
+      if (kube::TextAt(each, "/name") != "KDB_PASSWORD") continue;
+      const Json& source = kube::PartAt(each, "/valueFrom/secretKeyRef");
+      return kube::TextAt(source, "/name") + "/" + kube::TextAt(source, "/key");
+    }
+    return "";
+  }
 
   std::string pod_;
 };
@@ -180,6 +206,102 @@ TEST_F(ImportTest, ARunningJobEndsOnlyWithItsSourceOrByHibernation) {
   ASSERT_TRUE(Has(kube::kJob, kJob));
   Change(R"({"hibernate": true})");
   EXPECT_FALSE(Has(kube::kJob, kJob));
+}
+
+TEST_F(ImportTest, RemovingTheImportDuringThePauseWarnsOnce) {
+  RunImport();
+  Report("clients-may-move");
+  Change(R"({"import": null})");
+  EXPECT_THAT(Events(), ElementsAre("Normal ClientsMayMove", "Warning ImportAbandoned"));
+}
+
+TEST_F(ImportTest, AnotherSourceDuringThePauseWarnsOnce) {
+  RunImport();
+  Report("clients-may-move");
+  Change(R"({"import": {"from": "other"}})");
+  EXPECT_THAT(Events(), ElementsAre("Normal ClientsMayMove", "Warning ImportAbandoned"));
+}
+
+TEST_F(ImportTest, AutoscalersLeaveThePodAlone) {
+  Start(kSource);
+  const Json pod = PodTemplate(kube::kJob, kJob);
+  EXPECT_EQ(kube::AnnotationOf(pod, "cluster-autoscaler.kubernetes.io/safe-to-evict"), "false");
+  EXPECT_EQ(kube::AnnotationOf(pod, "karpenter.sh/do-not-disrupt"), "true");
+}
+
+TEST_F(ImportTest, BackupsOnAClaimDoNotFollowThePod) {
+  api::Backup backup;
+  backup.pods.store.claim = "vault";
+  const Json archive = resources::ArchiveDeployment(api::Cluster(), backup, "id").object;
+  EXPECT_THAT(kube::PartAt(archive, "/spec/template/spec/affinity/podAffinity").dump(),
+              HasSubstr(fmt::format(R"("key":"{}","operator":"NotIn","values":["import"])",
+                                    resources::kVerbLabel)));
+}
+
+TEST_F(ImportTest, ASidecarHidesNoLateWrite) {
+  RunImport();
+  Report("clients-may-move");
+  EndBesideSidecar(4, R"({"error": "a late SET"})");
+  EXPECT_THAT(StatusText("/import/message"),
+              HasSubstr("writers now; pod my-import-p1: a late SET"));
+  EXPECT_THAT(Events(), ElementsAre("Normal ClientsMayMove", "Warning ImportFailed"));
+}
+
+TEST_F(ImportTest, ASidecarHidesNoEarlierFailure) {
+  RunImport();
+  EndBesideSidecar(3, R"({"error": "cannot resume"})");
+  EXPECT_EQ(Phase(), "Failed");
+  EXPECT_THAT(StatusText("/import/message"), HasSubstr("cannot resume; the container mesh"));
+}
+
+TEST_F(ImportTest, ASidecarHidesNoSuccess) {
+  RunImport();
+  Report("clients-may-move");
+  EndBesideSidecar(0, "{}");
+  Change(R"({"import": null})");
+  EXPECT_THAT(Events(), ElementsAre("Normal ClientsMayMove", "Normal ImportSwitched"));
+}
+
+TEST_F(ImportTest, TheJobGetsThePasswordThatTheDefaultUserAccepts) {
+  WriteSecret("old", {{"pw", "sesame"}});
+  Start(R"({"import": {"from": "old", "passwordSecretName": "old", "passwordSecretKey": "pw"}})");
+  EXPECT_EQ(Login(), "my-connection/password");
+  RedefineDefault("on nopass ~* +@all");
+  EXPECT_EQ(Login(), "");
+  RedefineDefault("on >sesame ~* +@all");
+  EXPECT_EQ(Login(), "old/pw");
+  WriteSecret("own", {{"password", "another"}});
+  const Json user = Json::parse(R"({"metadata": {"name": "default", "namespace": "shop"},
+      "spec": {"cluster": "my", "rules": "~* +@all", "passwordSecretName": "own"}})");
+  ASSERT_TRUE(api_.Create(kube::kUser, user).ok());
+  Rounds(4);
+  EXPECT_EQ(Login(), "own/password");
+}
+
+TEST_F(ImportTest, ADefaultUserThatShutsTheJobOutIsNamed) {
+  Start(kSource);
+  RedefineDefault("on >unknown ~* +@all");
+  EXPECT_THAT(StatusText("/import/message"), HasSubstr("password of the Secret my-connection"));
+  ASSERT_TRUE(api_.Delete(kube::kJob, "shop", kJob, {}).ok());
+  RedefineDefault("off nopass");
+  EXPECT_THAT(StatusText("/import/message"), HasSubstr("turn that user on"));
+  EXPECT_FALSE(Has(kube::kJob, kJob));
+}
+
+TEST_F(ImportTest, ThePodKeepsChangingUntilItHasTheStep) {
+  const auto changes = [&](const char* phase, int seconds) {
+    const Json before = Get(kube::kPod, pod_);
+    Report(phase, 0, seconds);
+    return Get(kube::kPod, pod_) != before;
+  };
+  RunImport();
+  EXPECT_FALSE(changes("caught-up", 5));
+  Change(R"({"import": {"step": "Switch"}})");
+  EXPECT_TRUE(changes("caught-up", 5));
+  EXPECT_FALSE(changes("caught-up", 0));
+  EXPECT_FALSE(changes("clients-may-move", 5));
+  Change(R"({"import": {"step": "Done"}})");
+  EXPECT_TRUE(changes("clients-may-move", 5));
 }
 
 TEST_F(ImportTest, ValuesOfAFinishedImportStartNoneInANewCluster) {

@@ -64,13 +64,17 @@ void AddVolume(const std::string& name, const char* dir, bool read_only, Json vo
       {{"name", name}, {"mountPath", dir}, {"readOnly", read_only}});
 }
 
-// Most claims can be mounted on only one node at a time.
+// Most claims can be mounted on only one node at a time. An import does not mount the store.
 void AddClaimStore(const api::Cluster& cluster, const std::string& claim, Json* spec) {
   AddVariable("KDB_STORE", kStoreDir, spec);
   AddVolume("kdb-store", kStoreDir, false, {{"persistentVolumeClaim", {{"claimName", claim}}}},
             spec);
+  const Json no_import{
+      {"key", kVerbLabel}, {"operator", "NotIn"}, {"values", Json::array({"import"})}};
   const Json together{{"topologyKey", "kubernetes.io/hostname"},
-                      {"labelSelector", {{"matchLabels", Selector(cluster, kBackupComponent)}}}};
+                      {"labelSelector",
+                       {{"matchLabels", Selector(cluster, kBackupComponent)},
+                        {"matchExpressions", Json::array({no_import})}}}};
   (*spec)["affinity"]["podAffinity"]["requiredDuringSchedulingIgnoredDuringExecution"].push_back(
       together);
 }
@@ -196,6 +200,11 @@ Json BackupPod(const api::Cluster& cluster, const api::BackupPods& pods, const I
             {{"labels", cluster.common_labels}, {"annotations", cluster.common_annotations}}},
            {"spec", std::move(spec)}};
   if (run.verb == "archive") pod["metadata"]["annotations"][kEvictableAnnotation] = "kdb-scratch";
+  if (run.verb == "import") {
+    // An eviction loses the spool, and ends the source's pause.
+    pod["metadata"]["annotations"]["cluster-autoscaler.kubernetes.io/safe-to-evict"] = "false";
+    pod["metadata"]["annotations"]["karpenter.sh/do-not-disrupt"] = "true";
+  }
   if (!run.role.empty()) AddCallerTls(cluster, run.role, &pod);
   AddUsersParts(cluster, pods, &pod);
   const bool replays = run.verb != "create" && run.verb != "archive" && run.verb != "import";
@@ -288,7 +297,7 @@ void AddImportLogins(const api::Cluster& cluster, const api::Import& spec,
   AddSecretFile("source-cert", "--from-cert", spec.source_certificate_secret, "tls.crt", pod);
   AddSecretFile("source-key", "--from-key", spec.source_certificate_secret, "tls.key", pod);
   const std::string connection = ConnectionName(cluster);
-  if (cluster.auth) AddPassword("KDB_PASSWORD", connection, api::kPasswordKey, pod);
+  AddPassword("KDB_PASSWORD", target.password_secret, target.password_key, pod);
   if (!target.tls) return;
   (*pod)["containers"][0]["args"].push_back("--tls");
   if (target.has_ca) AddSecretFile("target-ca", "--cacert", connection, "ca.crt", pod);

@@ -66,7 +66,9 @@ std::set<uint64_t> GroupsOfRescueJob(const kube::Json& job);
 struct ImportTarget {
   std::string host;
   bool tls = false;
-  bool has_ca = false;  // in the Secret of the connection
+  bool has_ca = false;               // in the Secret of the connection
+  std::string password_secret = {};  // of the user `default`; empty: it needs no password
+  std::string password_key = {};
 };
 // The Job does not depend on `spec.step`.
 Desired ImportJob(const api::Cluster& cluster, const api::Import& spec, const ImportTarget& target);

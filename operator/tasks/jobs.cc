@@ -131,15 +131,40 @@ std::string LingeringContainer(const kube::Json& pod) {
   return "";
 }
 
+std::string AdviceOnSidecar(const std::string& container) {
+  return fmt::format(
+      "the container {} keeps the Job from ending. Make it a native sidecar, or keep it out with "
+      "podTemplate",
+      container);
+}
+
+// A sidecar keeps the pod Running, but the source's pause ends with kdb-backup.
+void NoteEndOfImport(const kube::Json& pod, JobState* state) {
+  const kube::Json end = EndOfContainer(pod);
+  state->phase = JobState::Phase::kRunning;
+  if (kube::At<int>(end, "/exitCode", -1) == 0) {
+    state->report = ReportIn(end);
+    return;
+  }
+  state->trouble = fmt::format("pod {}: {}", kube::NameOf(pod), ErrorOfPod(pod));
+  if (const std::string other = LingeringContainer(pod); !other.empty() && !kube::IsDeleting(pod)) {
+    state->phase = JobState::Phase::kFailed;  // Kubernetes starts no other pod
+    state->trouble += "; " + AdviceOnSidecar(other);
+  }
+}
+
 JobState StateOfPods(const Scope& scope, const std::vector<kube::Object>& pods) {
   JobState state;
   for (const kube::Object& pod : pods) {
     const std::string phase = kube::TextAt(*pod, "/status/phase");
+    if (phase == "Running" && kube::LabelOf(*pod, resources::kVerbLabel) == "import" &&
+        !EndOfContainer(*pod).is_null()) {
+      NoteEndOfImport(*pod, &state);
+      continue;
+    }
     if (const std::string other = LingeringContainer(*pod); phase == "Running" && !other.empty()) {
-      state.trouble = fmt::format(
-          "pod {}: kdb-backup has ended, but the container {} keeps the Job from ending. Make it "
-          "a native sidecar, or keep it out with podTemplate",
-          kube::NameOf(*pod), other);
+      state.trouble = fmt::format("pod {}: kdb-backup has ended, but {}", kube::NameOf(*pod),
+                                  AdviceOnSidecar(other));
       continue;
     }
     if (const auto absence = HasEnded(*pod) ? std::nullopt : AbsenceOfNode(scope, *pod)) {

@@ -2,10 +2,15 @@
 // starts once too often writes nothing.
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <cstdint>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "operator/resources/backup.h"
 #include "operator/resources/names.h"
+#include "operator/resources/objects.h"
 #include "operator/resources/tls.h"
 #include "operator/tasks/import/progress.h"
 #include "operator/tasks/jobs.h"
@@ -13,9 +18,13 @@
 #include "operator/tasks/rollouts.h"
 #include "operator/tasks/scaling_checks.h"
 #include "operator/tasks/tasks.h"
+#include "pkg/acl/user.h"
 
 namespace kdb::tasks {
 namespace {
+
+constexpr char kImportReminderAnnotation[] = "kdb.eraft.io/import-reminder";
+constexpr int64_t kImportReminderMillis = 5000;
 
 // Where TLS is optional, the Job uses it if that needs nothing more from the user.
 resources::ImportTarget TargetOfImport(const Scope& scope, const api::Import& spec) {
@@ -33,6 +42,55 @@ resources::ImportTarget TargetOfImport(const Scope& scope, const api::Import& sp
     target.host = other.find(':') == other.npos ? other : "[" + other + "]";
   }
   return target;
+}
+
+// Returns the Secrets and keys that may have the password of a redefined `default`. A user that was
+// brought from the source has the source's password.
+std::vector<std::pair<std::string, std::string>> PlacesOfPassword(const Scope& scope,
+                                                                  const api::Import& spec,
+                                                                  const catalog::User& user) {
+  std::vector<std::pair<std::string, std::string>> places;
+  places.emplace_back(resources::ConnectionName(scope.cluster), api::kPasswordKey);
+  for (const kube::Object& object : scope.ObjectsNamingCluster(kube::kUser)) {
+    if (user.declared_by() != "KDBUser " + kube::NameOf(*object)) continue;
+    places.emplace_back(kube::TextAt(*object, "/spec/passwordSecretName"), api::kPasswordKey);
+  }
+  places.emplace_back(spec.password_secret, spec.password_key);
+  return places;
+}
+
+// Sets the password with which the Job logs in to the proxies.
+Outcome FindImportLogin(Scope& scope, const api::Import& spec, resources::ImportTarget* target) {
+  if (!scope.catalog) return Deferred("WaitingForPods", "the meta group does not answer");
+  const auto& users = scope.catalog->users();
+  const auto stored = std::find_if(users.begin(), users.end(), [](const catalog::User& each) {
+    return each.name() == acl::kDefaultUser;
+  });
+  if (stored == users.end()) {
+    if (scope.cluster.auth) target->password_secret = resources::ConnectionName(scope.cluster);
+    target->password_key = api::kPasswordKey;
+    return Done();
+  }
+  const auto user = acl::User::Parse(stored->rules(), acl::Source::kStored);
+  if (user.ok() && user->enabled() && user->nopass()) return Done();
+  for (const auto& [name, key] : PlacesOfPassword(scope, spec, *stored)) {
+    if (name.empty()) continue;
+    const auto secret = scope.api.Get(kube::kSecret, scope.cluster.ns, name);
+    if (absl::IsNotFound(secret.status())) continue;
+    if (!secret.ok()) return ApiError(secret.status());
+    const resources::Files files = resources::FilesOf(*secret);
+    if (user.ok() && files.contains(key) && user->Accepts(acl::HashPassword(files.at(key)))) {
+      target->password_secret = name;
+      target->password_key = key;
+      return Done();
+    }
+  }
+  return Fail("SecretMissing",
+              fmt::format("the Job logs in as the user default, which is off or has a password "
+                          "that the Job cannot get. Until the import ends, turn that user on and "
+                          "add the password of the Secret {} to it",
+                          scope.cluster.auth ? resources::ConnectionName(scope.cluster)
+                                             : "in spec.import.passwordSecretName"));
 }
 
 Outcome CheckImportSecrets(Scope& scope, const api::Import& spec) {
@@ -63,15 +121,37 @@ Outcome StartImport(Scope& scope, const api::Import& spec) {
     return Fail("UpgradeNeeded",
                 "spec.import needs release 0.8.0 or later: set a newer spec.image");
   }
-  return CreateOnce(scope, resources::ImportJob(scope.cluster, spec, TargetOfImport(scope, spec)));
+  resources::ImportTarget target = TargetOfImport(scope, spec);
+  if (Outcome login = FindImportLogin(scope, spec, &target); !login.done()) return login;
+  return CreateOnce(scope, resources::ImportJob(scope.cluster, spec, target));
 }
 
-// The kubelet copies the annotation into the file that kdb-backup reads.
+Outcome DeleteOutdatedImport(Scope& scope, const api::Import& spec, const kube::Json& job) {
+  resources::ImportTarget target = TargetOfImport(scope, spec);
+  if (Outcome login = FindImportLogin(scope, spec, &target); !login.done()) {
+    if (login.kind == Outcome::Kind::kFail) {
+      scope.import_status["message"] =
+          kube::TextAt(scope.import_status, "/message") + "; " + login.message;
+    }
+    return login;
+  }
+  const resources::Desired wanted = resources::ImportJob(scope.cluster, spec, target);
+  return IsOutdatedJob(job, wanted.object) ? DeleteJob(scope, job) : Done();
+}
+
+// The kubelet copies the annotation into the file that kdb-backup reads. If it misses the change,
+// its next sync is over a minute away. So the pod keeps changing while kdb-backup waits for the
+// step.
 Outcome PassStepOn(Scope& scope, api::Import::Step step, const kube::Json& pod) {
   if (step == api::Import::Step::kFollow) return Done();
   const std::string word = step == api::Import::Step::kSwitch ? "switch" : "done";
-  if (kube::AnnotationOf(pod, resources::kImportStepAnnotation) == word) return Done();
+  const bool waits = kube::TextAt(scope.import_status, "/phase") ==
+                     (step == api::Import::Step::kSwitch ? "CaughtUp" : "ClientsMayMove");
+  const std::string reminder = std::to_string(scope.wall_millis / kImportReminderMillis);
+  const bool reminds = waits && kube::AnnotationOf(pod, kImportReminderAnnotation) != reminder;
+  if (!reminds && kube::AnnotationOf(pod, resources::kImportStepAnnotation) == word) return Done();
   kube::Json patch;
+  patch["metadata"]["annotations"][kImportReminderAnnotation] = reminder;
   patch["metadata"]["annotations"][resources::kImportStepAnnotation] = word;
   const absl::Status status =
       scope.api.Patch(kube::kPod, scope.cluster.ns, kube::NameOf(pod), patch).status();
@@ -99,9 +179,7 @@ Outcome KeepImport(Scope& scope) {
   if (const kube::Object pod = ImportingPod(scope, *job)) return PassStepOn(scope, spec.step, *pod);
   // Otherwise a new image could pause the source days after a failed switch, while nobody watches.
   if (spec.step != api::Import::Step::kFollow && StateOfJob(scope, *job).Finished()) return Done();
-  const resources::Desired wanted =
-      resources::ImportJob(cluster, spec, TargetOfImport(scope, spec));
-  return may_start && IsOutdatedJob(*job, wanted.object) ? DeleteJob(scope, *job) : Done();
+  return may_start ? DeleteOutdatedImport(scope, spec, *job) : Done();
 }
 
 }  // namespace kdb::tasks

@@ -90,6 +90,7 @@ bool PauseIsLost(const Scope& scope, const kube::Json& before) {
   const kube::Object pod =
       scope.store.Get(kube::kPod, scope.cluster.ns, kube::TextAt(before, "/pod"));
   return pod == nullptr || kube::IsDeleting(*pod) ||
+         !ContainerRuns(*pod, resources::kBackupContainer) ||
          kube::TextAt(*pod, "/status/phase") == "Failed" || AbsenceOfNode(scope, *pod).has_value();
 }
 
