@@ -25,7 +25,8 @@ shards:
   count: 1
   # true: scale out from one group even if clients use commands that fail on several groups, such as FLUSHDB in a script.
   allowCrossGroup: false
-  # Auto: slots move when a group stays above the mean in size or load. Manual: they do not. Unset: `kdbctl balance` decides.
+  # Auto: slots move when a group stays above the mean in size or load.
+  # Manual: only scaling and kdbctl move them. Unset: `kdbctl balance` decides.
   # balance: Auto
   # Spread the groups' leaders over the nodes.
   balanceLeaders: true
