@@ -10,7 +10,7 @@ import tarfile
 from e2e.harness import instrumented, play_all, run
 from e2e.harness.cluster import SHARED_DISK, SMALL_SEGMENTS, Failure, die_with_parent, free_ports, http, wait_for
 from e2e.harness.redis_client import Client
-from e2e.releases.stored import check_stored, compare, slots_by_group
+from e2e.releases.stored import HALVES, check_stored, compare, slots_by_group
 
 HERE = pathlib.Path(__file__).resolve().parent
 GROUPS = {"meta": 0, "kv": 1}
@@ -118,8 +118,11 @@ def move_half(servers):
     servers.ctl("rebalance")
     # The reads before it can make a database count as busy, and then the halves are not exact.
     slots = slots_by_group(servers.ctl("shard", "query"))
-    compare("slots after the move", sorted(slots[1] + slots[2]), list(range(1024)))
+    compare("slots after the rebalance", sorted(slots[1] + slots[2]), list(range(1024)))
     compare("groups with slots", [gid for gid in sorted(slots) if slots[gid]], [1, 2])
+    for gid, half in HALVES.items():
+        servers.ctl("shard", "move", str(gid), f"{half[0]}-{half[-1]}")
+    compare("slots after the move", slots_by_group(servers.ctl("shard", "query")), HALVES)
 
 
 def check_writes(servers):
