@@ -245,9 +245,9 @@ class Waiters final : public pubsub::Receiver {
   // The waiter has a turn, and its try is at a stalled group.
   void YieldTurn(Waiter& waiter) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void EndStall(const TryRef& attempt) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  // `if_full` is the kdb.putback that follows if the database is full; it may be empty.
+  // `if_older` is sent next if the group does not know `command`; it may be empty.
   void SendPutBack(const redis::Command& command, const std::vector<std::string>& args,
-                   routing::ClientMode mode, std::vector<std::string> if_full);
+                   routing::ClientMode mode, std::vector<std::string> if_older);
 
   const Parts parts_;
   obs::Gauge& blocked_gauge_;

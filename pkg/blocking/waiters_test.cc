@@ -288,12 +288,36 @@ TEST_F(ExpiringPopsTest, AKeyThatIsPutBackKeepsItsTimeToLive) {
   EXPECT_THAT(Sent(), ElementsAre(::testing::MatchesRegex("eval .* 1 q 5000 lpush job")));
 }
 
-TEST_F(ExpiringPopsTest, AFullDatabaseStillGetsTheElementBack) {
-  Block(1, "blpop q 0");
-  waiters_.Cancel(1);
-  Answer(std::string("*2\r\n:5000\r\n") + kJob);
-  Answer("-OOM database 1 is full\r\n");
-  EXPECT_THAT(Sent(), ElementsAre("kdb.putback 5000 lpush q job"));
+class LimitedPutBackTest : public ExpiringPopsTest {
+ protected:
+  void LeaveDuringPop() {
+    const std::vector<std::string_view> args = redis::Words("blpop q 0");
+    const routing::ClientMode mode = {resp::Version::kResp2, 1};
+    waiters_.Block(1, std::make_shared<Request>(*redis::FindCommand("blpop"), args, mode),
+                   [](const std::string&, Clock::Duration) {});
+    executor_.RunReady();
+    waiters_.Cancel(1);
+    Answer(std::string("*2\r\n:5000\r\n") + kJob);
+  }
+};
+
+TEST_F(LimitedPutBackTest, TheElementPassesTheLimitAndIsSentOnce) {
+  for (const char* reply : {":1\r\n", "-UNKNOWN\r\n"}) {
+    LeaveDuringPop();
+    EXPECT_THAT(Sent(), ElementsAre("kdb.putback 5000 lpush q job"));
+    Answer(reply);
+    EXPECT_THAT(Sent(), ElementsAre());
+  }
+}
+
+TEST_F(LimitedPutBackTest, AnOlderGroupGetsOnePlainPush) {
+  for (const char* reply : {"-ERR it is not available yet\r\n", "-ERR unknown command\r\n"}) {
+    LeaveDuringPop();
+    Answer(reply);
+    EXPECT_THAT(Sent(), ElementsAre(::testing::MatchesRegex("eval .* 1 q 5000 lpush job")));
+    Answer(reply);
+    EXPECT_THAT(Sent(), ElementsAre());
+  }
 }
 
 TEST_F(ExpiringPopsTest, AKeyWithoutATimeToLiveGetsNone) {

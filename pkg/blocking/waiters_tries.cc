@@ -441,32 +441,37 @@ void Waiters::OnTimeout(Waiter& waiter, std::string reply, routing::ReplyKind ki
   parts_.executor.PostAfter(pause, Guarded(std::move(retry)));
 }
 
-// Older groups do not know kdb.putback. So it is sent only to one that says its database is full.
+// A limit can refuse a plain push, or delay it past its deadline. Database 0 has no limit.
 void Waiters::PutBack(const Request& request, std::string_view reply) {
   std::vector<std::string> args = request.Undo(reply);
   if (args.empty() || *self_ == nullptr) return;
-  std::vector<std::string> if_full = {std::string(redis::kKdbPutBack.name), "-1"};
-  if_full.insert(if_full.end(), args.begin(), args.end());
+  std::vector<std::string> put_back = {std::string(redis::kKdbPutBack.name), "-1"};
+  put_back.insert(put_back.end(), args.begin(), args.end());
   if (const std::optional<Clock::Duration> expiry = request.expiry()) {
     const auto left =
         std::chrono::ceil<std::chrono::milliseconds>(*expiry - parts_.clock.Monotonic());
-    if_full[1] = std::to_string(std::max<int64_t>(left.count(), 0));
+    put_back[1] = std::to_string(std::max<int64_t>(left.count(), 0));
     args = UndoWithExpiry(std::move(args), left);
   }
-  SendPutBack(*redis::FindCommand(args[0]), args, request.mode(), std::move(if_full));
+  const routing::ClientMode mode = request.mode();
+  if (mode.database == 0) return SendPutBack(*redis::FindCommand(args[0]), args, mode, {});
+  SendPutBack(redis::kKdbPutBack, put_back, {resp::Version::kResp2, mode.database},
+              std::move(args));
 }
 
 void Waiters::SendPutBack(const redis::Command& command, const std::vector<std::string>& args,
-                          routing::ClientMode mode, std::vector<std::string> if_full) {
+                          routing::ClientMode mode, std::vector<std::string> if_older) {
   auto order = std::make_unique<routing::ClientHandle>();
   routing::ClientHandle& client = *order;
   auto done = [self = self_, order = std::move(order), database = mode.database,
-               if_full = std::move(if_full)](const routing::Reply& reply) {
+               if_older = std::move(if_older)](const routing::Reply& reply) {
     if (*self == nullptr) return;
-    if (reply.is_error() && reply.error_text().starts_with(redis::kDatabaseFull) &&
-        !if_full.empty()) {
-      return (*self)->SendPutBack(redis::kKdbPutBack, if_full, {resp::Version::kResp2, database},
-                                  {});
+    // Both replies prove that nothing ran, so the second push cannot double the element.
+    const bool older = reply.kind == routing::ReplyKind::kNeedsUpgrade ||
+                       reply.bytes.starts_with("-ERR unknown command");
+    if (older && !if_older.empty()) {
+      return (*self)->SendPutBack(*redis::FindCommand(if_older[0]), if_older,
+                                  {resp::Version::kResp2, database}, {});
     }
     (reply.is_error() ? (*self)->put_back_failures_ : (*self)->put_back_).Increment();
   };
