@@ -146,4 +146,17 @@ absl::StatusOr<std::vector<limitspb::Database>> Formation::Limits() {
   return limited;
 }
 
+absl::Status CheckNoUnwantedCache(const limitspb::Change& change, const absl::Status& failure,
+                                  const absl::StatusOr<std::vector<limitspb::Database>>& stored) {
+  if (change.evicts() && change.max_bytes() != 0) return absl::OkStatus();
+  const auto evicts = [&](const limitspb::Database& database) {
+    return database.number() == change.number() && database.evicts();
+  };
+  if (stored.ok() && std::ranges::none_of(*stored, evicts)) return absl::OkStatus();
+  return absl::FailedPreconditionError(fmt::format(
+      "--database-limit: database {} {} a cache, because the change failed ({}). Remove the cause, "
+      "or start without this option to keep the stored limit",
+      change.number(), stored.ok() ? "is still" : "may still be", std::string(failure.message())));
+}
+
 }  // namespace kdb::ctl

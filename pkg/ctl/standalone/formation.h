@@ -49,4 +49,9 @@ class Formation {
   std::string cluster_id_;
 };
 
+// Returns whether a standalone may serve although `change` failed with `failure`. It may not if the
+// database could evict against the user's wish. `stored` is the result of Formation::Limits.
+absl::Status CheckNoUnwantedCache(const limitspb::Change& change, const absl::Status& failure,
+                                  const absl::StatusOr<std::vector<limitspb::Database>>& stored);
+
 }  // namespace kdb::ctl

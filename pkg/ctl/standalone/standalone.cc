@@ -253,6 +253,7 @@ class Standalone {
       const absl::StatusOr<limitspb::SetReply> reply = formation.SetLimit(change);
       if (absl::IsCancelled(reply.status())) return reply.status();
       if (!reply.ok()) {
+        KDB_RETURN_IF_ERROR(CheckNoUnwantedCache(change, reply.status(), formation.Limits()));
         logger_->warn("the limit of database {} stays as it was ({}): use kdbctl database set",
                       number, std::string(reply.status().message()));
       } else if (reply->outcome() == limitspb::SetReply::DONE) {
