@@ -7,14 +7,16 @@
 #include <utility>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
+#include "pkg/base/apply_levels.h"
 #include "pkg/base/status.h"
 #include "pkg/rpc/ask_leader.h"
-#include "pkg/rpc/call_all.h"
 #include "pkg/rpc/channel.h"
 #include "pkg/rpc/lacks_call.h"
 #include "pkg/shard/database.h"
 #include "pkg/shard/database_limit.h"
 #include "pkg/shard/slot_table.h"
+#include "proto/rescue.grpc.pb.h"
 
 namespace kdb::rpc {
 namespace {
@@ -26,6 +28,44 @@ absl::Status KnowsNoLimits(const std::string& address) {
       fmt::format("the shard group of {} has servers of an older release, which know no limits "
                   "for databases: upgrade all kv servers first",
                   address));
+}
+
+std::vector<std::string> AddressesLeaderFirst(const catalog::Group& group) {
+  std::vector<std::string> addresses;
+  for (const catalog::Member& member : group.members()) {
+    addresses.insert(member.id() == group.leader() ? addresses.begin() : addresses.end(),
+                     member.address());
+  }
+  return addresses;
+}
+
+// A group's level never falls, so one member that has reached it is proof. Level 0 proves nothing:
+// new groups and members that are starting report it.
+absl::Status CheckLimitLevel(
+    const catalog::Group& group,
+    absl::FunctionRef<absl::StatusOr<uint32_t>(const std::string& address)> level_at) {
+  absl::Status older;
+  std::string cause = "no member reports an apply level";
+  for (const std::string& address : AddressesLeaderFirst(group)) {
+    const absl::StatusOr<uint32_t> level = level_at(address);
+    if (absl::IsCancelled(level.status())) return level.status();
+    if (LacksCall(level.status())) {
+      older.Update(KnowsNoLimits(address));
+    } else if (!level.ok()) {
+      cause = std::string(level.status().message());
+    } else if (*level >= kLimitLevel) {
+      return absl::OkStatus();
+    } else if (*level > 0) {
+      older.Update(absl::UnimplementedError(fmt::format(
+          "group {} is at apply level {}, and limits need {}: upgrade all kv servers first, and "
+          "start or remove members that are down",
+          group.gid(), *level, kLimitLevel)));
+    }
+  }
+  if (!older.ok()) return older;
+  return absl::UnavailableError(
+      fmt::format("cannot tell whether group {} knows limits ({}): check that its members run",
+                  group.gid(), cause));
 }
 
 }  // namespace
@@ -42,11 +82,7 @@ absl::StatusOr<Reply> LimitsClient::AskOwner(const catalog::Catalog& catalog, ui
   }
   request.set_cluster_id(catalog.cluster_id());
   request.set_gid(group->gid());
-  std::vector<std::string> addresses;
-  for (const catalog::Member& member : group->members()) {
-    addresses.insert(member.id() == group->leader() ? addresses.begin() : addresses.end(),
-                     member.address());
-  }
+  const std::vector<std::string> addresses = AddressesLeaderFirst(*group);
   Reply reply;
   absl::Status older;
   const absl::Status asked =
@@ -64,20 +100,20 @@ absl::StatusOr<Reply> LimitsClient::AskOwner(const catalog::Catalog& catalog, ui
 }
 
 // Moves and rounds take a database's record to other groups, so those must be able to read it.
-// A server that knows the call refuses this empty request for another reason.
 absl::Status LimitsClient::CheckReleases(const catalog::Catalog& catalog, Timeout timeout) {
-  std::vector<std::string> addresses;
   for (const catalog::Group& group : catalog.groups()) {
-    if (group.state() == catalog::Group::ABANDONED) continue;
-    for (const catalog::Member& member : group.members()) addresses.push_back(member.address());
-  }
-  const auto replies = CallEach<limitspb::Database>(
-      connections_, calls_, addresses, limitspb::GetRequest(), timeout,
-      [](auto& stub, auto* context, auto* request, auto* reply, auto done) {
-        stub.Get(context, request, reply, std::move(done));
-      });
-  for (size_t i = 0; i < replies.size(); ++i) {
-    if (LacksCall(replies[i].status())) return KnowsNoLimits(addresses[i]);
+    if (group.state() != catalog::Group::JOINED && group.state() != catalog::Group::LEAVING)
+      continue;
+    const auto level_at = [&](const std::string& address) -> absl::StatusOr<uint32_t> {
+      CallContext context(calls_, timeout);
+      rescuepb::Copies::Stub stub(connections_.To(address)->channel);
+      rescuepb::ServerState state;
+      KDB_RETURN_IF_ERROR(FromServer(address, stub.Inspect(&context, {}, &state)));
+      const bool is_member =
+          state.cluster_id() == catalog.cluster_id() && state.gid() == group.gid();
+      return is_member ? state.apply_level() : 0;
+    };
+    KDB_RETURN_IF_ERROR(CheckLimitLevel(group, level_at));
   }
   return absl::OkStatus();
 }
@@ -97,7 +133,13 @@ absl::StatusOr<limitspb::SetReply> LimitsClient::Set(const catalog::Catalog& cat
                                                      const limitspb::Change& change,
                                                      Timeout timeout) {
   KDB_RETURN_IF_ERROR(shard::CheckLimit(change.number(), change.max_bytes()));
-  KDB_RETURN_IF_ERROR(CheckReleases(catalog, std::min(timeout, kReleaseCheckTimeout)));
+  // Only a first limit needs the other groups. They must not keep a user from ending eviction.
+  if (change.max_bytes() != 0) {
+    KDB_ASSIGN_OR_RETURN(const limitspb::Database now, Get(catalog, change.number(), timeout));
+    if (now.max_bytes() == 0) {
+      KDB_RETURN_IF_ERROR(CheckReleases(catalog, std::min(timeout, kReleaseCheckTimeout)));
+    }
+  }
   limitspb::SetRequest request;
   *request.mutable_change() = change;
   return AskOwner<limitspb::SetReply>(catalog, change.number(), request, timeout,
