@@ -30,6 +30,23 @@ absl::StatusOr<T> ParseLimitOption(std::string_view name, const std::string& tex
   return WithContext(fmt::format("{} '{}'", name, Printable(text)), value.status());
 }
 
+absl::StatusOr<limitspb::Change> ParseLimitArgs(const LimitArgs& args) {
+  KDB_ASSIGN_OR_RETURN(const uint32_t number, ParseLimitedDatabase(args.database));
+  if (!args.max_size && !args.when_full) {
+    return absl::InvalidArgumentError("give --max-size, --when-full, or both");
+  }
+  KDB_ASSIGN_OR_RETURN(const uint64_t bytes,
+                       ParseLimitOption("--max-size", args.max_size.value_or("0"), ParseLimitSize));
+  KDB_ASSIGN_OR_RETURN(
+      const bool evicts,
+      ParseLimitOption("--when-full", args.when_full.value_or("refuse"), ParseWhenFull));
+  limitspb::Change change;
+  change.set_number(number);
+  change.set_max_bytes(bytes);
+  change.set_evicts(evicts);
+  return change;
+}
+
 }  // namespace
 
 DatabaseCommands::DatabaseCommands(const ClusterOptions& options, Terminal& terminal)
@@ -51,10 +68,10 @@ absl::Status DatabaseCommands::Repeat(absl::FunctionRef<absl::Status()> call) {
   }
 }
 
-absl::StatusOr<limitspb::Database> DatabaseCommands::Get(uint32_t number, bool estimate) {
+absl::StatusOr<limitspb::Database> DatabaseCommands::Get(uint32_t number) {
   absl::StatusOr<limitspb::Database> database;
   KDB_RETURN_IF_ERROR(Repeat([&] {
-    database = limits_.Get(catalog_, number, options_.timeout, estimate);
+    database = limits_.Get(catalog_, number, options_.timeout, /*estimate=*/true);
     return database.status();
   }));
   return database;
@@ -70,7 +87,7 @@ absl::Status DatabaseCommands::List() {
   for (uint32_t number = 1; number <= shard::kLastDatabase; ++number) {
     const uint64_t gid = table->owner(shard::SlotOfDatabase(static_cast<uint8_t>(number))).gid;
     if (gid == 0) continue;
-    const auto database = silent.contains(gid) ? error : Get(number, /*estimate=*/true);
+    const auto database = silent.contains(gid) ? error : Get(number);
     if (absl::IsCancelled(database.status())) return database.status();
     if (!database.ok()) {
       error = database.status();
@@ -88,32 +105,38 @@ absl::Status DatabaseCommands::List() {
   return WithContext(fmt::format("cannot show database {}", fmt::join(missing, ",")), error);
 }
 
-absl::StatusOr<limitspb::Change> DatabaseCommands::ChangeOf(const LimitArgs& args) {
-  KDB_ASSIGN_OR_RETURN(const uint32_t number, ParseLimitedDatabase(args.database));
-  if (!args.max_size && !args.when_full) {
-    return absl::InvalidArgumentError("give --max-size, --when-full, or both");
+absl::StatusOr<limitspb::SetReply> DatabaseCommands::Send(const LimitArgs& args,
+                                                          limitspb::Change change, bool confirmed) {
+  KDB_ASSIGN_OR_RETURN(const limitspb::Database now,
+                       limits_.Get(catalog_, change.number(), options_.timeout));
+  if (!args.max_size) change.set_max_bytes(now.max_bytes());
+  if (!args.when_full) change.set_evicts(now.evicts());
+  change.set_confirmed(confirmed);
+  if (change.max_bytes() == 0 && args.when_full) {
+    return absl::InvalidArgumentError(fmt::format(
+        "database {} is never full without a limit: give --max-size too", change.number()));
   }
-  KDB_ASSIGN_OR_RETURN(const uint64_t bytes,
-                       ParseLimitOption("--max-size", args.max_size.value_or("0"), ParseLimitSize));
-  KDB_ASSIGN_OR_RETURN(
-      const bool evicts,
-      ParseLimitOption("--when-full", args.when_full.value_or("refuse"), ParseWhenFull));
-  KDB_ASSIGN_OR_RETURN(const limitspb::Database now, Get(number, /*estimate=*/false));
-  limitspb::Change change;
-  change.set_number(number);
-  change.set_max_bytes(args.max_size ? bytes : now.max_bytes());
-  change.set_evicts(args.when_full ? evicts : now.evicts());
-  change.set_confirmed(args.yes);
-  if (change.max_bytes() != 0 || !args.when_full) return change;
-  return absl::InvalidArgumentError(
-      fmt::format("database {} is never full without a limit: give --max-size too", number));
+  return limits_.Set(catalog_, change, options_.timeout);
+}
+
+// A confirmation covers both the size and the policy. Without --when-full it could undo another
+// user's switch to refuse, so it is sent only if the size needs it.
+absl::StatusOr<limitspb::SetReply> DatabaseCommands::TrySet(const LimitArgs& args,
+                                                            const limitspb::Change& change) {
+  if (args.when_full) return Send(args, change, args.yes);
+  KDB_ASSIGN_OR_RETURN(limitspb::SetReply reply, Send(args, change, /*confirmed=*/false));
+  if (reply.outcome() == limitspb::SetReply::HAS_KEYS) {
+    return absl::UnavailableError("the database's policy has just changed: try again");
+  }
+  if (reply.outcome() == limitspb::SetReply::DONE || !args.yes) return reply;
+  return Send(args, change, /*confirmed=*/true);
 }
 
 absl::Status DatabaseCommands::Set(const LimitArgs& args) {
-  KDB_ASSIGN_OR_RETURN(const limitspb::Change change, ChangeOf(args));
+  KDB_ASSIGN_OR_RETURN(const limitspb::Change change, ParseLimitArgs(args));
   absl::StatusOr<limitspb::SetReply> reply;
   KDB_RETURN_IF_ERROR(Repeat([&] {
-    reply = limits_.Set(catalog_, change, options_.timeout);
+    reply = TrySet(args, change);
     return reply.status();
   }));
   if (reply->outcome() != limitspb::SetReply::DONE) {

@@ -34,8 +34,11 @@ class DatabaseCommands {
   absl::Status Set(const LimitArgs& args);
 
  private:
-  absl::StatusOr<limitspb::Change> ChangeOf(const LimitArgs& args);
-  absl::StatusOr<limitspb::Database> Get(uint32_t number, bool estimate);
+  absl::StatusOr<limitspb::SetReply> TrySet(const LimitArgs& args, const limitspb::Change& change);
+  // Reads the present values of the options that `args` leaves out, and sends the change.
+  absl::StatusOr<limitspb::SetReply> Send(const LimitArgs& args, limitspb::Change change,
+                                          bool confirmed);
+  absl::StatusOr<limitspb::Database> Get(uint32_t number);
   // Repeats `call` with the newest catalog while it is UNAVAILABLE.
   absl::Status Repeat(absl::FunctionRef<absl::Status()> call);
 
