@@ -12,6 +12,7 @@
 #include "pkg/ctl/moves/progress_bar.h"
 #include "pkg/ctl/moves/rebalance_plan.h"
 #include "pkg/ctl/printable.h"
+#include "pkg/rpc/lacks_call.h"
 
 namespace kdb::ctl {
 namespace {
@@ -203,7 +204,7 @@ absl::Status MoveCommands::ShowBalance() {
 
 absl::Status MoveCommands::SetBalance(const metapb::SetBalanceRequest& request) {
   const absl::Status status = meta_.SetBalance(request, options_.timeout);
-  return absl::IsUnimplemented(status) ? NoBalancer() : status;
+  return rpc::LacksCall(status) ? NoBalancer() : status;
 }
 
 absl::StatusOr<catalog::Catalog> MoveCommands::ReadCatalog() {
@@ -219,7 +220,7 @@ absl::StatusOr<catalog::Catalog> MoveCommands::ReadCatalog() {
 
 absl::Status MoveCommands::PrintDryRun(RebalancePlan plan) {
   const absl::StatusOr<metapb::Plan> weighed = meta_.PlanGroups(plan.gids, options_.timeout);
-  if (!absl::IsUnimplemented(weighed.status())) KDB_RETURN_IF_ERROR(weighed.status());
+  if (!rpc::LacksCall(weighed.status())) KDB_RETURN_IF_ERROR(weighed.status());
   AdoptPlan(weighed.ok() ? &*weighed : nullptr, plan);
   KDB_ASSIGN_OR_RETURN(const metapb::ListCrossSlotReply counts,
                        ExplainOldMeta(meta_.ListCrossSlot(options_.timeout)));

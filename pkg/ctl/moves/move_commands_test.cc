@@ -5,6 +5,7 @@
 #include <gmock/gmock.h>
 #include <grpcpp/grpcpp.h>
 
+#include <atomic>
 #include <deque>
 #include <nlohmann/json.hpp>
 
@@ -38,8 +39,17 @@ class ScriptedMeta final : public metapb::Meta::Service {
     MutexLock lock(mu_);
     return changes_;
   }
+  void RefuseAsWithTls() { unknown_call_ = grpc::StatusCode::PERMISSION_DENIED; }
 
  private:
+  grpc::Status PlanGroups(grpc::ServerContext*, const metapb::SetGroupsRequest*,
+                          metapb::Plan*) override {
+    return {unknown_call_, "unknown method"};
+  }
+  grpc::Status SetBalance(grpc::ServerContext*, const metapb::SetBalanceRequest*,
+                          metapb::SetBalanceReply*) override {
+    return {unknown_call_, "unknown method"};
+  }
   grpc::Status Query(grpc::ServerContext*, const metapb::QueryRequest*,
                      metapb::QueryReply*) override {
     return grpc::Status::OK;
@@ -84,6 +94,7 @@ class ScriptedMeta final : public metapb::Meta::Service {
     return grpc::Status::OK;
   }
 
+  std::atomic<grpc::StatusCode> unknown_call_ = grpc::StatusCode::UNIMPLEMENTED;
   Mutex mu_;
   std::deque<Listing> listings_ ABSL_GUARDED_BY(mu_);
   std::vector<std::string> changes_ ABSL_GUARDED_BY(mu_);
@@ -143,6 +154,13 @@ TEST_F(MoveCommandsTest, AnOlderMetaNeitherPinsNorBalances) {
   EXPECT_THAT(Commands().SwitchBalance(true).ToString(), HasSubstr("need release 0.8.0"));
   EXPECT_THAT(Commands().ShowBalance().ToString(), HasSubstr("need release 0.8.0"));
   EXPECT_THAT(meta_.changes(), ElementsAre());
+}
+
+TEST_F(MoveCommandsTest, AnOlderMetaWithTlsIsRecognized) {
+  meta_.Script({TwoGroups(1024)});
+  meta_.RefuseAsWithTls();
+  EXPECT_THAT(Commands().SwitchBalance(true).ToString(), HasSubstr("need release 0.8.0"));
+  EXPECT_EQ(Commands({.dry_run = true}).Rebalance({}), absl::OkStatus());
 }
 
 TEST_F(MoveCommandsTest, APlanByWeightEndsAtItsGoalAndNotAtEvenCounts) {

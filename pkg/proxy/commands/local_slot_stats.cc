@@ -13,6 +13,7 @@
 #include "pkg/proxy/commands/local_command.h"
 #include "pkg/redis/arguments.h"
 #include "pkg/redis/table/cluster_rows.h"
+#include "pkg/rpc/lacks_call.h"
 #include "pkg/shard/slot.h"
 
 namespace kdb::proxy {
@@ -63,7 +64,7 @@ absl::StatusOr<SlotStatsQuery> ParseSlotsOrder(redis::Arguments args) {
 // Returns them by the slots of Redis Cluster.
 absl::StatusOr<std::vector<SlotFigures>> FiguresOfSlots(
     const absl::StatusOr<metapb::ListWeightsReply>& weights) {
-  if (absl::IsUnimplemented(weights.status())) {
+  if (rpc::LacksCall(weights.status())) {
     return redis::ClientError(
         "ERR the meta servers run an older release, which has no figures of slots");
   }
