@@ -250,6 +250,18 @@ TEST_F(MetaBalanceTest, NoSlotMovesOntoADiskThatItWouldFill) {
   EXPECT_THAT(Rebalance().note(), HasSubstr("disks of group 2 may be too small"));
 }
 
+TEST_F(MetaBalanceTest, APlanKeepsAllOfItsNotes) {
+  const auto note = [this](const std::vector<uint64_t>& gids) {
+    return ChooseSpread(state_, gids, reports_).plan.note();
+  };
+  EXPECT_EQ(note({1, 2}), "");
+  reports_[0].mutable_weight()->set_settled_ms(0);
+  reports_[1].set_disk_free_bytes(15'100'000'000);
+  EXPECT_THAT(note({1, 2}), ::testing::ContainsRegex("group 1 changed.*; the disks of group 2"));
+  catalog().set_apply_level(kBalanceLevel - 1);
+  EXPECT_THAT(note({2}), ::testing::ContainsRegex("counts slots.*uncertain.*too small"));
+}
+
 TEST_F(MetaBalanceTest, ARestOutlastsALeaderAndSoDoesItsEnd) {
   catalog().mutable_slots(0)->set_epoch(7);
   Balance(60);

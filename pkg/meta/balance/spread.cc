@@ -1,11 +1,13 @@
 #include "pkg/meta/balance/spread.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <cmath>
 #include <map>
 #include <string>
+#include <vector>
 
 #include "pkg/balance/planner.h"
 #include "pkg/meta/apply_levels.h"
@@ -83,7 +85,6 @@ metapb::Plan DescribeLayout(const shard::SlotGroups& owners, const ChosenLayout&
   metapb::Plan plan;
   plan.set_measured(weights.complete);
   plan.set_by_weight(chosen.by_weight);
-  plan.set_note(chosen.note);
   for (const shard::PlannedMove& move : shard::MovesBetween(owners, chosen.owners)) {
     metapb::Plan::Step& step = *plan.add_steps();
     step.set_from(move.from);
@@ -117,6 +118,17 @@ std::string RoomWarning(const metapb::Plan& plan, std::span<const metapb::GroupU
   return "";
 }
 
+std::string JoinPlanNotes(const std::string& choice, const std::string& doubt,
+                          const std::string& room) {
+  std::vector<std::string> notes;
+  if (!choice.empty()) notes.push_back(choice);
+  if (!doubt.empty() && !choice.ends_with(doubt)) {
+    notes.push_back("the weights are uncertain, because " + doubt);
+  }
+  if (!room.empty()) notes.push_back(room);
+  return fmt::format("{}", fmt::join(notes, "; "));
+}
+
 }  // namespace
 
 Spread ChooseSpread(const metalog::State& state, std::span<const uint64_t> gids,
@@ -134,7 +146,8 @@ Spread ChooseSpread(const metalog::State& state, std::span<const uint64_t> gids,
   spread.command.mutable_gids()->Assign(gids.begin(), gids.end());
   if (chosen.by_weight) *spread.command.mutable_goal() = shard::RangesOfLayout(chosen.owners);
   spread.plan = DescribeLayout(owners, chosen, weights);
-  if (chosen.note.empty()) spread.plan.set_note(RoomWarning(spread.plan, reports));
+  spread.plan.set_note(
+      JoinPlanNotes(chosen.note, weights.doubt, RoomWarning(spread.plan, reports)));
   return spread;
 }
 
