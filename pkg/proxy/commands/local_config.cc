@@ -232,7 +232,7 @@ std::string Failure(std::string_view name, std::string_view why) {
 
 struct Change {
   const Parameter* parameter;
-  std::string_view value;
+  std::string value;
 };
 
 // The error's text, or empty. `args` are names and values in turn.
@@ -254,36 +254,78 @@ std::string ParseChanges(const ProxyContext& proxy, std::span<const std::string_
     if (repeated) return Failure(args[i], "duplicate parameter");
     // Its reply must tell whether all groups have it, whatever becomes of other parameters.
     if (p->name == kExpiryHold && args.size() > 2) return Failure(args[i], "set it on its own");
-    changes->push_back({p, args[i + 1]});
+    changes->push_back({p, std::string(args[i + 1])});
   }
   return {};
 }
 
-// Returns an error's text unless the limit has the values already.
-std::string CheckLimitValues(const Values& wanted, const absl::StatusOr<LimitSummary>& limit) {
-  for (const auto& [name, value] : wanted) {
-    const absl::StatusOr<std::string> present = LimitValue(name, limit);
+// Changes this proxy's parameters, if the limit has the wanted values already. Returns an error's
+// text, or empty.
+std::string SetInProxy(const ProxyContext& proxy, const std::vector<Change>& changes,
+                       const absl::StatusOr<LimitSummary>& limit) {
+  for (const auto& [parameter, value] : changes) {
+    if (!IsOfLimit(parameter->name)) continue;
+    const absl::StatusOr<std::string> present = LimitValue(parameter->name, limit);
     if (!present.ok()) return std::string(present.status().message());
     if (redis::EqualsIgnoreCase(value, *present)) continue;
-    return Failure(name, "can't set immutable config; use kdbctl database set");
+    return Failure(parameter->name, "can't set immutable config; use kdbctl database set");
+  }
+  for (const auto& [parameter, value] : changes) {
+    if (parameter->set == nullptr) continue;
+    const std::string why = parameter->set(proxy, value);
+    if (!why.empty()) return Failure(parameter->name, why);
   }
   return {};
 }
 
-// Like LocalCall::Later, but the reply becomes an error unless the database's limit has these
-// values. The command's other changes are made either way.
-LocalCall::Done LaterIfLimitHas(LocalCall& call, const Values& wanted) {
-  // Both answers share it. The second one replies, and an error wins.
-  auto answer = std::make_shared<LocalCall::Done>(
-      [done = call.Later(), first = std::string()](std::string reply) mutable {
-        if (!first.empty()) return done(first.starts_with('-') ? first : reply);
-        first = std::move(reply);
-      });
-  AskLimit(call, [wanted, answer](const absl::StatusOr<LimitSummary>& limit) {
-    const std::string error = CheckLimitValues(wanted, limit);
-    (*answer)(error.empty() ? "+OK\r\n" : fmt::format("-{}\r\n", error));
-  });
-  return [answer](std::string reply) { (*answer)(std::move(reply)); };
+// CONFIG SET while it waits for the database's limit. The groups' answers share it.
+struct PendingChanges {
+  ProxyContext proxy;
+  std::vector<Change> changes;
+  LocalCall::ShardsRunner shards;
+  LocalCall::Done done;
+  std::optional<absl::StatusOr<LimitSummary>> limit = {};
+
+  void Finish(std::string_view error) {
+    done(error.empty() ? "+OK\r\n" : fmt::format("-{}\r\n", error));
+  }
+};
+
+constexpr int kMaxReadsBeforeLimit = 100;
+
+// The limit may arrive after the client has left, when `shards` must not be used. Only an answer
+// to `shards` proves that the client is there, so this reads until the limit is known.
+void SetEventsAfterLimit(const std::shared_ptr<PendingChanges>& pending, const std::string& letters,
+                         int reads_left) {
+  if (reads_left == 0) {
+    return pending->Finish("TIMEOUT the database's shard group did not answer in time");
+  }
+  auto next = [pending, letters, reads_left](const routing::GroupReplies&) {
+    if (!pending->limit) return SetEventsAfterLimit(pending, letters, reads_left - 1);
+    const std::string error = SetInProxy(pending->proxy, pending->changes, *pending->limit);
+    if (!error.empty()) return pending->Finish(error);
+    pending->shards(redis::kKdbSetEvents, {redis::kKdbSetEvents.name, letters},
+                    [pending](const routing::GroupReplies& replies) {
+                      for (const std::string& part : replies.parts) {
+                        if (part.starts_with('-')) return pending->done(part);
+                      }
+                      pending->Finish({});
+                    });
+  };
+  pending->shards(redis::kKdbEvents, {redis::kKdbEvents.name}, std::move(next));
+}
+
+void SetAfterLimit(LocalCall& call, std::vector<Change> changes) {
+  auto pending = std::make_shared<PendingChanges>(
+      PendingChanges{call.proxy, std::move(changes), call.Shards(), call.Later()});
+  const auto events = std::ranges::find(pending->changes, Find(kEvents), &Change::parameter);
+  if (events == pending->changes.end()) {
+    return AskLimit(call, [pending](const absl::StatusOr<LimitSummary>& limit) {
+      pending->Finish(SetInProxy(pending->proxy, pending->changes, limit));
+    });
+  }
+  AskLimit(call, [pending](const absl::StatusOr<LimitSummary>& limit) { pending->limit = limit; });
+  SetEventsAfterLimit(pending, events->value, kMaxReadsBeforeLimit);
 }
 
 // As in Redis 7, every name is checked before anything changes.
@@ -293,23 +335,11 @@ void Set(LocalCall& call) {
   std::vector<Change> changes;
   if (std::string error = ParseChanges(call.proxy, args, &changes); !error.empty())
     return call.reply.Error(error);
-  Values of_limit;
-  for (const auto& [parameter, value] : changes) {
-    if (IsOfLimit(parameter->name)) of_limit.emplace_back(parameter->name, value);
-  }
-  const bool asks = !of_limit.empty() && call.client.database != 0;
-  // The group answers too late to stop other changes, so only the defaults may come with them.
-  const bool sets = std::ranges::any_of(
-      changes, [](const Change& change) { return change.parameter->set != nullptr; });
-  if (const std::string error = CheckLimitValues(of_limit, LimitSummary());
-      (!asks || sets) && !error.empty()) {
+  const bool names_limit = std::ranges::any_of(
+      changes, [](const Change& change) { return IsOfLimit(change.parameter->name); });
+  if (names_limit && call.client.database != 0) return SetAfterLimit(call, std::move(changes));
+  if (const std::string error = SetInProxy(call.proxy, changes, LimitSummary()); !error.empty())
     return call.reply.Error(error);
-  }
-  for (const Change& change : changes) {
-    if (change.parameter->set == nullptr) continue;
-    std::string why = change.parameter->set(call.proxy, change.value);
-    if (!why.empty()) return call.reply.Error(Failure(change.parameter->name, why));
-  }
   for (const Change& change : changes) {
     if (change.parameter->name == kExpiryHold) {
       return SetHold(call.Shards(), redis::ParseInteger(change.value).value(),
@@ -317,9 +347,8 @@ void Set(LocalCall& call) {
     }
     if (change.parameter->name != kEvents) continue;
     return call.TellShards(redis::kKdbSetEvents, {redis::kKdbSetEvents.name, change.value},
-                           asks ? LaterIfLimitHas(call, of_limit) : call.Later());
+                           call.Later());
   }
-  if (asks) return LaterIfLimitHas(call, of_limit)("+OK\r\n");
   call.reply.Ok();
 }
 
