@@ -7,7 +7,7 @@
 namespace kdb::balance {
 namespace {
 
-constexpr size_t kMaxHistory = 150;  // a good day with the default options
+constexpr size_t kMaxHistory = 150;  // 25 hours with the default options
 constexpr size_t kMaxSources = 8;
 constexpr int kRestsToWatch = 4;
 

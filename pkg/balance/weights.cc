@@ -13,8 +13,8 @@ constexpr double kLargeSlotKeys = 100;
 constexpr double kBusyDatabase = 5'000;
 // For a whole cluster, and for a slot of database 0, where mildly hot keys come and go.
 constexpr double kBusy = 50'000;
-// Beside this much of one figure, a little of the other must not decide: 100 GB would move to shed
-// a thousandth of a core. Shares of the other are then taken of at least `kLeastBesideMuch`.
+// Once the cluster's bytes or load reach `kMuch`, each total counts as at least `kLeastBesideMuch`.
+// Otherwise a plan could move 100 GB to balance a thousandth of a core.
 constexpr Weight kMuch{.bytes = 1 << 30, .load = 500'000};
 constexpr Weight kLeastBesideMuch{.bytes = 256 << 20, .load = 500'000};
 
