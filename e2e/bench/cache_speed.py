@@ -1,6 +1,6 @@
 """Measures a full cache under constant writes: its size, its rate, and another database's latency. `make test` does not run it.
 
-    python3 -m e2e.bench.cache_speed --build build/release [--value BYTES] [--pipeline N] [--expiry same|mixed]
+    python3 -m e2e.bench.cache_speed --build build/release [--value BYTES] [--pipeline N] [--expiry same|mixed] [--script]
 
 Each round sends the same SETs of new keys to a database without a limit, and then to the cache. All databases are in one group.
 """
@@ -18,6 +18,7 @@ NEIGHBOUR, CACHE, UNLIMITED = 1, 2, 3
 KEY = "key:__rand_int__"
 KEY_BYTES = 2 * len(KEY) + 32  # what a key counts beside its value
 EXPIRIES: dict[str, list[str]] = {"none": [], "same": ["EX", "86400"], "mixed": ["PX", "1__rand_int__"]}
+SCRIPT = "return redis.call('set', KEYS[1], unpack(ARGV))"
 PAUSE_SECONDS = 0.001
 
 
@@ -35,8 +36,9 @@ def probe(neighbour: Database) -> list[float]:
 def write(test: Test, target: Database, neighbour: Database, requests: int) -> dict[str, float]:
     """The size comes from the count of keys, not from the server's estimate. An error reply ends redis-benchmark."""
     args = test.args
+    command = ["EVAL", SCRIPT, "1"] if args.script else ["SET"]
     argv = ["redis-benchmark", "-p", target.cluster.port, "--dbnum", target.number, "-c", 50, "-P", args.pipeline, "-n", requests,
-            "-r", 2_000_000_000, "--csv", "SET", KEY, test.random.randbytes(args.value // 2).hex(), *EXPIRIES[args.expiry]]
+            "-r", 2_000_000_000, "--csv", *command, KEY, test.random.randbytes(args.value // 2).hex(), *EXPIRIES[args.expiry]]
     times, counts = [], []
     log = test.work / "benchmark.out"
     with open(log, "wb") as out, subprocess.Popen(list(map(str, argv)), stdout=out, stderr=out, preexec_fn=die_with_parent) as writer:
@@ -45,7 +47,7 @@ def write(test: Test, target: Database, neighbour: Database, requests: int) -> d
             counts.append(target.count())
     if writer.returncode != 0:
         raise Failure(f"redis-benchmark: {log.read_text()}")
-    return {"rate": float(log.read_text().splitlines()[-1].split(",")[1].strip('"')), "p99": percentiles(times)["p99"],
+    return {"rate": float(log.read_text().splitlines()[-1].split('","')[1]), "p99": percentiles(times)["p99"],
             "size": round(max(counts) * (args.value + KEY_BYTES) / (args.limit * MIB), 2)}
 
 
@@ -72,6 +74,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--value", type=int, default=1024, help="bytes")
     parser.add_argument("--pipeline", type=int, default=1)
     parser.add_argument("--expiry", choices=EXPIRIES, default="none", help="the keys' times to live")
+    parser.add_argument("--script", action="store_true", help="write through EVAL")
     parser.add_argument("--seconds", type=float, default=2, help="for each half of a round")
     parser.add_argument("--rounds", type=int, default=3)
 

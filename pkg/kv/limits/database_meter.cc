@@ -58,26 +58,42 @@ absl::StatusOr<uint64_t> UsualKeySize(const storage::Reader& snapshot, uint8_t d
 
 }  // namespace
 
-absl::Status DatabaseMeter::Advance(std::shared_ptr<const storage::Snapshot> snapshot) {
+absl::Status DatabaseMeter::Advance(std::shared_ptr<const storage::Snapshot> snapshot,
+                                    uint64_t budget_bytes) {
+  if (changed_.empty()) KDB_RETURN_IF_ERROR(TakeChanges(std::move(snapshot)));
+  if (!changed_.empty()) KDB_RETURN_IF_ERROR(CompareChanges(budget_bytes));
+  if (!ready()) return absl::OkStatus();
+  earlier_.reset();
+  if (!counting() && changes_.Rest(database_)) snapshot_.reset();
+  return absl::OkStatus();
+}
+
+absl::Status DatabaseMeter::TakeChanges(std::shared_ptr<const storage::Snapshot> snapshot) {
   KDB_ASSIGN_OR_RETURN(const storage::SystemRecord system, storage::ReadSystemRecord(*snapshot));
   KDB_ASSIGN_OR_RETURN(const auto record, exec::DatabaseRecordOf(*snapshot, database_));
   auto earlier = std::exchange(snapshot_, nullptr);
   if (earlier == nullptr) earlier = changes_.Wake(database_);
-  const auto keys = changes_.Take(database_, system.applied_index);
+  auto keys = changes_.Take(database_, system.applied_index);
   if (!keys) first_index_ = changes_.Follow(database_);
-  const bool was_ready = std::exchange(ready_, system.applied_index >= first_index_);
-  if (!ready_) return absl::OkStatus();
+  const bool followed = std::exchange(following_, system.applied_index >= first_index_);
+  if (!following_) return absl::OkStatus();
   snapshot_ = std::move(snapshot);
-  if (std::exchange(flushed_, record.flushed) != record.flushed || !keys || !was_ready) {
+  if (std::exchange(record_, record).flushed != record.flushed || !keys || !followed) {
     next_key_ = "";
     counted_ = 0;
     inherited_ = static_cast<int64_t>(record.limit.used_bytes);
     largest_.clear();
     return absl::OkStatus();
   }
-  exec::KeySizer before(earlier == nullptr ? *snapshot_ : *earlier, database_),
-      after(*snapshot_, database_);
-  for (const std::string& key : *keys) {
+  changed_ = *std::move(keys);
+  earlier_ = earlier == nullptr ? snapshot_ : earlier;
+  return absl::OkStatus();
+}
+
+absl::Status DatabaseMeter::CompareChanges(uint64_t budget_bytes) {
+  exec::KeySizer before(*earlier_, database_), after(*snapshot_, database_);
+  for (; !changed_.empty() && before.cost() + after.cost() < budget_bytes; changed_.pop_back()) {
+    const std::string& key = changed_.back();
     const auto known = largest_.find(key);
     KDB_ASSIGN_OR_RETURN(const uint64_t old_size,
                          known == largest_.end() ? before.SizeOf(key) : known->second);
@@ -87,7 +103,6 @@ absl::Status DatabaseMeter::Advance(std::shared_ptr<const storage::Snapshot> sna
     if (!next_key_ || key < *next_key_) counted_ += growth;
     NoteSize(key, size);
   }
-  if (!counting() && changes_.Rest(database_)) snapshot_.reset();
   return absl::OkStatus();
 }
 

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "pkg/exec/keyspace/database.h"
@@ -28,26 +29,35 @@ class DatabaseMeter {
   DatabaseMeter& operator=(const DatabaseMeter&) = delete;
 
   // Goes on to a later snapshot, and keeps it while it needs it. The meters of a group share it.
-  absl::Status Advance(std::shared_ptr<const storage::Snapshot> snapshot);
+  // It reads about `budget_bytes`. If changed keys are left then, the next call continues with them
+  // and ignores its snapshot.
+  absl::Status Advance(std::shared_ptr<const storage::Snapshot> snapshot, uint64_t budget_bytes);
   // Counts more keys, and reads about `budget_bytes` for that.
   absl::Status Count(uint64_t budget_bytes);
 
-  // False: it needs a later snapshot, and the following mean nothing.
-  bool ready() const { return ready_; }
+  // False: it needs another Advance, and the following mean nothing.
+  bool ready() const { return following_ && changed_.empty(); }
   bool counting() const { return next_key_.has_value(); }
   uint64_t bytes() const;
+  // Returns the database's record in the snapshot that `bytes` describes.
+  const exec::DatabaseRecord& record() const { return record_; }
   // Returns a key that is larger than `bytes`, if the meter has met one.
   std::optional<std::string> KeyAbove(uint64_t bytes) const;
 
  private:
+  absl::Status TakeChanges(std::shared_ptr<const storage::Snapshot> snapshot);
+  absl::Status CompareChanges(uint64_t budget_bytes);
   void NoteSize(std::string_view key, uint64_t size);
 
   const uint8_t database_;
   ChangedKeys& changes_;
   uint64_t first_index_;  // of a snapshot from which `changes_` is complete
   std::shared_ptr<const storage::Snapshot> snapshot_;  // null while it rests
-  bool ready_ = false;
-  uint64_t flushed_ = 0;                      // as in the snapshot's record
+  // These keys differ between `earlier_` and `snapshot_`, and are not compared yet.
+  std::vector<std::string> changed_;
+  std::shared_ptr<const storage::Snapshot> earlier_;
+  bool following_ = false;  // `changes_` has all changes since the last snapshot
+  exec::DatabaseRecord record_;
   std::optional<std::string> next_key_ = "";  // the keys below it are counted; nullopt: all are
   int64_t counted_ = 0;
   int64_t inherited_ = 0;  // the record's size at the start, plus all changes

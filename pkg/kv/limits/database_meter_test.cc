@@ -10,7 +10,7 @@ namespace {
 class DatabaseMeterTest : public LimitedTest {
  protected:
   uint64_t Advance(uint64_t budget_bytes = UINT64_MAX) {
-    EXPECT_TRUE(meter_.Advance(a_.replica.engine().NewSnapshot()).ok());
+    EXPECT_TRUE(meter_.Advance(a_.replica.engine().NewSnapshot(), budget_bytes).ok());
     EXPECT_TRUE(meter_.Count(budget_bytes).ok());
     return meter_.bytes();
   }
@@ -58,7 +58,21 @@ TEST_F(DatabaseMeterTest, ChangesDuringTheCountLeaveNoError) {
     Run(lines[random.Uniform(std::size(lines))]);
     if (random.OneIn(2)) Advance(3000);
   }
+  Advance();  // ends the comparison under way
   EXPECT_EQ(Advance(), MeasurementOf(a_).used_bytes);
+}
+
+TEST_F(DatabaseMeterTest, ComparesManyChangesInStepsAtOneSnapshot) {
+  Advance();
+  Fill(3);
+  Advance(1);
+  Run("DEL k100 k102");
+  Advance(1);
+  EXPECT_FALSE(meter_.ready());
+  EXPECT_EQ(Advance(1), 300);
+  EXPECT_TRUE(meter_.ready());
+  EXPECT_EQ(meter_.record().keys, 3);
+  EXPECT_EQ(Advance(), 100);
 }
 
 TEST_F(DatabaseMeterTest, GoesOnFromTheRecordUntilItHasCounted) {
@@ -81,7 +95,7 @@ TEST_F(DatabaseMeterTest, HoldsNoSnapshotBetweenChanges) {
   Fill(3);
   Advance();
   const std::shared_ptr<const storage::Snapshot> snapshot = a_.replica.engine().NewSnapshot();
-  ASSERT_TRUE(meter_.Advance(snapshot).ok());
+  ASSERT_TRUE(meter_.Advance(snapshot, UINT64_MAX).ok());
   EXPECT_EQ(snapshot.use_count(), 1);
   Run("DEL k100");
   Run("DEL k101");

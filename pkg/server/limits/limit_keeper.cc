@@ -22,6 +22,7 @@ constexpr std::chrono::seconds kLogSizeEvery{1};
 constexpr std::chrono::milliseconds kPatienceForCount{500};
 constexpr std::chrono::seconds kLongestWaitOfWriters{2};
 constexpr uint64_t kCountedBytesPerTick = 1 << 20;
+constexpr uint64_t kComparedBytesPerTick = 16 << 20;
 constexpr size_t kMostEvictionBytes = 4 << 20;
 // A cache evicts after this many unmeasured bytes, or at the next regular measurement. So a slow
 // writer does not pay an entry for each write, and a step is short for the other databases.
@@ -39,11 +40,13 @@ bool NeedsMeasurement(const exec::DatabaseLimit& limit, bool expiry_held) {
   return limit.exceeded() || limit.unmeasured_bytes >= kWrittenBytesPerEviction;
 }
 
-// The entry stops at the limit, so a generous number costs only a longer list of names.
+// The entry stops at the limit, but it lists all of these keys first. Listing passes the tombstones
+// between them, and can cost more than deleting.
 uint64_t KeysToEvict(uint64_t used_bytes, const exec::DatabaseRecord& record) {
-  constexpr uint64_t kSpareKeys = 64;
+  constexpr uint64_t kSpareKeys = 16;
   const uint64_t mean = used_bytes / std::max<uint64_t>(record.keys, 1) + 1;
-  return 2 * ((used_bytes - record.limit.max_bytes) / mean) + kSpareKeys;
+  const uint64_t keys = (used_bytes - record.limit.max_bytes) / mean;
+  return keys + keys / 8 + kSpareKeys;
 }
 
 }  // namespace
@@ -138,25 +141,25 @@ absl::Status LimitKeeper::LookAt(Database& database, const View& view) {
   database.metrics.Show(limit);
   if (limit.allowance() > 0) database.had_allowance = now;
   const bool held = view->hold.Holds(parts_.proposer.NowMs());
-  const bool urgent = meter.counting() || NeedsMeasurement(limit, held);
+  const bool urgent = meter.counting() || !meter.ready() || NeedsMeasurement(limit, held);
   if (urgent || limit.unmeasured_bytes > 0) busy_until_ = now + kMeasureSizeEvery;
   const bool may_log = !logging_[database.number] && limit.max_bytes != 0 &&
                        limit.revision != database.replaced_revision &&
                        view->ownership->owned[shard::SlotOfDatabase(database.number)];
   if (!(urgent && may_log) && now < database.measure_at) return absl::OkStatus();
   database.measure_at = now + kMeasureSizeEvery;
-  KDB_RETURN_IF_ERROR(meter.Advance({view, view->snapshot.get()}));
+  KDB_RETURN_IF_ERROR(meter.Advance({view, view->snapshot.get()}, kComparedBytesPerTick));
   KDB_RETURN_IF_ERROR(meter.Count(kCountedBytesPerTick));
   const bool too_early = meter.counting() && now < database.began + kPatienceForCount;
-  if (!may_log || !meter.ready() || too_early) return absl::OkStatus();
-  if (const auto measurement = Judge(database, record, held)) Log(database, *measurement);
+  const bool current = meter.ready() && meter.record().limit.revision == limit.revision;
+  if (!may_log || !current || too_early) return absl::OkStatus();
+  if (const auto measurement = Judge(database, held)) Log(database, *measurement);
   return absl::OkStatus();
 }
 
-std::optional<kv::Measurement> LimitKeeper::Judge(Database& database,
-                                                  const exec::DatabaseRecord& record,
-                                                  bool expiry_held) const {
+std::optional<kv::Measurement> LimitKeeper::Judge(Database& database, bool expiry_held) const {
   const Clock::Duration now = parts_.clock.Monotonic();
+  const exec::DatabaseRecord& record = database.meter.record();
   const exec::DatabaseLimit& limit = record.limit;
   const uint64_t used = database.meter.bytes();
   kv::Measurement measurement{

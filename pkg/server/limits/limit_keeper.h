@@ -50,9 +50,8 @@ class LimitKeeper {
   void Look();
   absl::Status LookAtAll();
   absl::Status LookAt(Database& database, const View& view);
-  // Returns the entry that the database needs now, if any. `record` is as of the meter's snapshot.
-  std::optional<kv::Measurement> Judge(Database& database, const exec::DatabaseRecord& record,
-                                       bool expiry_held) const;
+  // Returns the entry that the database needs now, if any.
+  std::optional<kv::Measurement> Judge(Database& database, bool expiry_held) const;
   void Log(Database& database, const kv::Measurement& measurement);
 
   const Parts parts_;
