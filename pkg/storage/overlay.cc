@@ -30,6 +30,10 @@ struct Entry {
 // Entries by key, for iterators.
 using SortedEntries = std::map<std::string_view, const Entry*>;
 
+// The first iterators of a batch sort only their own range. A step of expiry or eviction needs no
+// more, and often follows thousands of writes.
+constexpr size_t kIteratorsBeforeSort = 2;
+
 // What a savepoint needs to go back: entries that are older than it, as they were.
 struct Savepoint {
   struct Before {
@@ -169,6 +173,7 @@ class Overlay::Impl {
   void Clear() {
     savepoint_.reset();
     bytes_ = 0;
+    iterators_ = 0;
     if (empty()) return;
     by_key_.clear();
     sorted_.clear();
@@ -194,8 +199,13 @@ class Overlay::Impl {
   std::unique_ptr<Iterator> NewIterator(std::string_view lower, std::string_view upper) {
     std::unique_ptr<Iterator> base = base_.NewIterator(lower, upper);
     if (empty()) return base;
-    Sort();
     base = ranges_.Hide(std::move(base));
+    if (++iterators_ <= kIteratorsBeforeSort) {
+      const auto within = std::make_shared<SortedEntries>(SortRange(lower, upper));
+      return MergeIterators(std::move(base), std::make_unique<EntryIterator>(*within, lower, upper),
+                            within);
+    }
+    Sort();
     return MergeIterators(std::move(base), std::make_unique<EntryIterator>(sorted_, lower, upper));
   }
 
@@ -251,6 +261,14 @@ class Overlay::Impl {
     by_key_.erase(newest.key);
     entries_.pop_back();
   }
+  SortedEntries SortRange(std::string_view lower, std::string_view upper) const {
+    SortedEntries within;
+    for (const Entry& entry : entries_) {
+      if (entry.key >= lower && (upper.empty() || entry.key < upper))
+        within.emplace(entry.key, &entry);
+    }
+    return within;
+  }
   // Most batches are never iterated over, so the order is made only when someone asks.
   void Sort() {
     for (; sorted_entries_ < entries_.size(); ++sorted_entries_) {
@@ -264,6 +282,7 @@ class Overlay::Impl {
   absl::flat_hash_map<std::string_view, Entry*, KeyHash> by_key_;
   SortedEntries sorted_;  // of the first sorted_entries_
   size_t sorted_entries_ = 0;
+  size_t iterators_ = 0;
   size_t bytes_ = 0;
   Meter* meter_ = nullptr;
   uint64_t mark_ = 0;  // numbers the meters
