@@ -22,6 +22,9 @@ std::string What(Awaited awaited, std::string_view where) {
       return fmt::format("{} has moved, and its former owner did not answer", where);
     case Awaited::kTransfer:
       return fmt::format("{} is moving, and no group accepted its commands", where);
+    case Awaited::kAdmission:
+      return fmt::format(
+          "{} is moving, or its database is near its limit; no group accepted the write", where);
     case Awaited::kLeader:
       return fmt::format("no leader for {}", where);
     case Awaited::kCopy:

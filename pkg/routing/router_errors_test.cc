@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "pkg/base/apply_levels.h"
 #include "pkg/routing/router_fixture_test.h"
 
 namespace kdb::routing {
@@ -88,6 +89,22 @@ TEST_F(RouterErrorTexts, TheOwnerRefusesTheSlot) {
   Replies replies = TakeReplies();
   ASSERT_EQ(replies.size(), 2u);
   EXPECT_EQ(replies[1], Timeout(Awaited::kTransfer));
+}
+
+TEST_F(RouterErrorTexts, AWriteToAnotherDatabaseMayWaitForItsLimit) {
+  ScriptedLink& link = Ready();
+  link.handler.OnApplyLevel(kLimitLevel);
+  Send("set " + KeyIn(512, 1023) + " 1", other_);
+  Settle();
+  std::string reply;
+  router_->Submit(*redis::FindCommand("set"), {"set", "k", "1"}, {resp::Version::kResp2, 2},
+                  client_, [&reply](const std::string& text) { reply = text; });
+  Settle();
+  link.Executed(1, {CodeResult(ResultCode::kFrozen)});
+  RunFor(milliseconds(10001));
+  EXPECT_EQ(reply,
+            "-TIMEOUT slot 128 is moving, or its database is near its limit; no group accepted the "
+            "write within 10 s; nothing was executed\r\n");
 }
 
 TEST_F(RouterErrorTexts, TheFormerOwnerIsSilent) {

@@ -100,6 +100,7 @@ enum class Awaited : uint8_t {
   kOwner,        // of its slot
   kFormerOwner,  // the slot moved; its former group has yet to answer older commands
   kTransfer,     // the owner refuses the slot: frozen, or not its own yet
+  kAdmission,    // the same in a database that may have a limit, which also makes writers wait
   kLeader,       // of its group
   kCopy,         // a RENAME, COPY or MOVE of a key that it writes
   kLoan,         // the return of its slot

@@ -16,7 +16,8 @@ Awaited AwaitedByParked(const ShardOp& op, const SlotRoutes& routes) {
     if (routes[slot].draining != 0) return Awaited::kFormerOwner;
   }
   if (op.awaits == Awaited::kCopy || op.awaits == Awaited::kLoan) return op.awaits;
-  return op.place == Place::kDeferred ? Awaited::kEntry : Awaited::kTransfer;
+  if (op.place == Place::kDeferred) return Awaited::kEntry;
+  return op.database != 0 && op.writes() ? Awaited::kAdmission : Awaited::kTransfer;
 }
 
 Awaited AwaitedBy(const ShardOp& op, const SlotRoutes& routes, const Groups& groups) {
