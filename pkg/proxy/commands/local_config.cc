@@ -278,54 +278,22 @@ std::string SetInProxy(const ProxyContext& proxy, const std::vector<Change>& cha
   return {};
 }
 
-// CONFIG SET while it waits for the database's limit. The groups' answers share it.
-struct PendingChanges {
-  ProxyContext proxy;
-  std::vector<Change> changes;
-  LocalCall::ShardsRunner shards;
-  LocalCall::Done done;
-  std::optional<absl::StatusOr<LimitSummary>> limit = {};
-
-  void Finish(std::string_view error) {
-    done(error.empty() ? "+OK\r\n" : fmt::format("-{}\r\n", error));
-  }
-};
-
-constexpr int kMaxReadsBeforeLimit = 100;
-
-// The limit may arrive after the client has left, when `shards` must not be used. Only an answer
-// to `shards` proves that the client is there, so this reads until the limit is known.
-void SetEventsAfterLimit(const std::shared_ptr<PendingChanges>& pending, const std::string& letters,
-                         int reads_left) {
-  if (reads_left == 0) {
-    return pending->Finish("TIMEOUT the database's shard group did not answer in time");
-  }
-  auto next = [pending, letters, reads_left](const routing::GroupReplies&) {
-    if (!pending->limit) return SetEventsAfterLimit(pending, letters, reads_left - 1);
-    const std::string error = SetInProxy(pending->proxy, pending->changes, *pending->limit);
-    if (!error.empty()) return pending->Finish(error);
-    pending->shards(redis::kKdbSetEvents, {redis::kKdbSetEvents.name, letters},
-                    [pending](const routing::GroupReplies& replies) {
-                      for (const std::string& part : replies.parts) {
-                        if (part.starts_with('-')) return pending->done(part);
-                      }
-                      pending->Finish({});
-                    });
-  };
-  pending->shards(redis::kKdbEvents, {redis::kKdbEvents.name}, std::move(next));
-}
-
+// Changes nothing until the database's group has reported its limit.
 void SetAfterLimit(LocalCall& call, std::vector<Change> changes) {
-  auto pending = std::make_shared<PendingChanges>(
-      PendingChanges{call.proxy, std::move(changes), call.Shards(), call.Later()});
-  const auto events = std::ranges::find(pending->changes, Find(kEvents), &Change::parameter);
-  if (events == pending->changes.end()) {
-    return AskLimit(call, [pending](const absl::StatusOr<LimitSummary>& limit) {
-      pending->Finish(SetInProxy(pending->proxy, pending->changes, limit));
-    });
-  }
-  AskLimit(call, [pending](const absl::StatusOr<LimitSummary>& limit) { pending->limit = limit; });
-  SetEventsAfterLimit(pending, events->value, kMaxReadsBeforeLimit);
+  AskLimit(call, [proxy = call.proxy, changes = std::move(changes), shards = call.Shards(),
+                  done = call.Later()](const absl::StatusOr<LimitSummary>& limit) mutable {
+    const std::string error = SetInProxy(proxy, changes, limit);
+    if (!error.empty()) return done(fmt::format("-{}\r\n", error));
+    const auto events = std::ranges::find(changes, Find(kEvents), &Change::parameter);
+    if (events == changes.end()) return done("+OK\r\n");
+    shards(redis::kKdbSetEvents, {redis::kKdbSetEvents.name, events->value},
+           [done = std::move(done)](const routing::GroupReplies& replies) mutable {
+             for (const std::string& part : replies.parts) {
+               if (part.starts_with('-')) return done(part);
+             }
+             done("+OK\r\n");
+           });
+  });
 }
 
 // As in Redis 7, every name is checked before anything changes.

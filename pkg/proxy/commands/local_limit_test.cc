@@ -34,7 +34,6 @@ TEST_F(LocalLimitTest, ConfigShowsItAndAcceptsOnlyItsValues) {
   EXPECT_EQ(Run({"config", "set", "maxmemory", "2048", "appendonly", "yes"}), "+OK\r\n");
   EXPECT_THAT(Run({"config", "set", "maxmemory-policy", "noeviction"}),
               HasSubstr("kdbctl database set"));
-  step_replies_ = {{"$0\r\n\r\n"}};
   EXPECT_THAT(Run({"config", "set", "maxmemory", "0", "notify-keyspace-events", "Ex"}),
               HasSubstr("kdbctl database set"));
   const std::string before = Run({"config", "get", "maxclients"});
@@ -47,11 +46,10 @@ TEST_F(LocalLimitTest, ConfigSetWithAnotherPolicySetsNothing) {
   EXPECT_THAT(Run({"config", "set", "maxclients", "17", "maxmemory-policy", "noeviction"}),
               HasSubstr("kdbctl database set"));
   EXPECT_EQ(info_.max_clients, 10000u);
-  step_replies_ = {{"$0\r\n\r\n"}};
   EXPECT_THAT(
       Run({"config", "set", "notify-keyspace-events", "Ex", "maxmemory-policy", "noeviction"}),
       HasSubstr("kdbctl database set"));
-  EXPECT_THAT(told_, ::testing::ElementsAre("kdb.events"));
+  EXPECT_THAT(told_, ::testing::IsEmpty());
 }
 
 TEST_F(LocalLimitTest, ConfigSetWithThePresentLimitSetsTheRest) {
@@ -59,9 +57,9 @@ TEST_F(LocalLimitTest, ConfigSetWithThePresentLimitSetsTheRest) {
   EXPECT_EQ(info_.max_clients, 17u);
   for (const char* reply : {"+OK\r\n", "-TIMEOUT late\r\n"}) {
     told_.clear();
-    step_replies_ = {{"$0\r\n\r\n"}, {reply}};
+    step_replies_ = {{reply}};
     EXPECT_EQ(Run({"config", "set", "notify-keyspace-events", "Ex", "maxmemory", "2048"}), reply);
-    EXPECT_THAT(told_, ::testing::ElementsAre("kdb.events", "kdb.setevents", "Ex"));
+    EXPECT_THAT(told_, ::testing::ElementsAre("kdb.setevents", "Ex"));
   }
 }
 

@@ -38,8 +38,12 @@ class Session::Call final : public LocalCall {
                  std::move(done));
   }
   void AskDatabase(const redis::Command& asked, ShardsDone done) override {
+    auto if_connected = [weak = session_.connection_.weak_from_this(),
+                         done = std::move(done)](routing::GroupReplies replies) mutable {
+      if (const std::shared_ptr<Connection> self = weak.lock()) done(std::move(replies));
+    };
     proxy::AskDatabase(session_.thread_.router(), session_.thread_.executor(), asked,
-                       client.database, std::move(done));
+                       client.database, std::move(if_connected));
   }
   void TellShards(const redis::Command& told, std::vector<std::string_view> with,
                   Done done) override {
