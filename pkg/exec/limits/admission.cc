@@ -12,7 +12,6 @@
 #include "pkg/exec/keyspace/database.h"
 #include "pkg/redis/databases.h"
 #include "pkg/redis/runs_script.h"
-#include "pkg/redis/table/limit_rows.h"
 
 namespace kdb::exec {
 namespace {
@@ -42,9 +41,9 @@ std::string FullDatabaseText(const Environment& env, uint8_t database, const Dat
                                        : ", and eviction has not caught up yet";
   }
   return fmt::format(
-      "{}{} is full (limit {}){}; nothing was written. Delete keys, or raise the limit with kdbctl "
-      "database set or spec.databases",
-      redis::kDatabaseFull, database, SizeText(limit.max_bytes), cause);
+      "OOM database {} is full (limit {}){}; nothing was written. Delete keys, or raise the limit "
+      "with kdbctl database set or spec.databases",
+      database, SizeText(limit.max_bytes), cause);
 }
 
 std::string_view PolicyText(const DatabaseLimit& limit) {

@@ -1,14 +1,9 @@
 // The internal commands for databases with a limit.
 #pragma once
 
-#include <string_view>
-
 #include "pkg/redis/table/row.h"
 
 namespace kdb::redis {
-
-// A command gets an error that begins so if its database is full.
-inline constexpr std::string_view kDatabaseFull = "OOM database ";
 
 // Replies for the selected database: its limit (0: none), 1 if it evicts, its bytes, and the keys
 // that it has evicted. Like DBSIZE, it goes only to the groups that have the database.

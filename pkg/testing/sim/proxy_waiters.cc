@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "pkg/redis/table/limit_rows.h"
 #include "pkg/resp/reply_reader.h"
 #include "pkg/testing/sim/drawn/table_client.h"
 
@@ -40,7 +41,7 @@ void ProxyWaiters::Submit(const redis::Command& command, const std::vector<std::
     return parts_.router.Submit(command, args, mode, client, std::move(done));
   }
   if (command.timeout_at == 0) {
-    done = WatchPutBack(std::string(args.back()), std::move(done));
+    done = WatchPutBack(command, std::string(args.back()), std::move(done));
   } else if (redis::PopsKeysApart(command)) {
     done = WatchPop({mode.database, command.pop != redis::Pop::kScored}, std::move(done));
   }
@@ -60,19 +61,22 @@ routing::ReplyDone ProxyWaiters::WatchPop(Pool pool, routing::ReplyDone done) {
   };
 }
 
-routing::ReplyDone ProxyWaiters::WatchPutBack(std::string element, routing::ReplyDone done) {
-  return
-      [this, element = std::move(element), done = std::move(done)](routing::Reply reply) mutable {
-        World& world = parts_.world;
-        Release(element);
-        if (reply.bytes.starts_with(':')) ++world.put_backs;
-        const bool failed = reply.kind == routing::ReplyKind::kUnknown ||
-                            reply.kind == routing::ReplyKind::kTimeout ||
-                            reply.kind == routing::ReplyKind::kNeedsUpgrade;
-        world.trace.Note("waiters", "{} {:.20}", failed ? "cannot put back" : "put back", element);
-        if (failed) world.elements.Excuse(element);
-        done(std::move(reply));
-      };
+routing::ReplyDone ProxyWaiters::WatchPutBack(const redis::Command& command, std::string element,
+                                              routing::ReplyDone done) {
+  return [this, retries = &command == &redis::kKdbPutBack, element = std::move(element),
+          done = std::move(done)](routing::Reply reply) mutable {
+    World& world = parts_.world;
+    // An older group lacks kdb.putback. The proxy keeps the element, and sends a plain push.
+    if (retries && reply.kind == routing::ReplyKind::kNeedsUpgrade) return done(std::move(reply));
+    Release(element);
+    if (reply.bytes.starts_with(':')) ++world.put_backs;
+    const bool failed = reply.kind == routing::ReplyKind::kUnknown ||
+                        reply.kind == routing::ReplyKind::kTimeout ||
+                        reply.kind == routing::ReplyKind::kNeedsUpgrade;
+    world.trace.Note("waiters", "{} {:.20}", failed ? "cannot put back" : "put back", element);
+    if (failed) world.elements.Excuse(element);
+    done(std::move(reply));
+  };
 }
 
 // Posted, because a proxy's feed has a thread of its own. A killed proxy drops its tasks.
