@@ -86,7 +86,7 @@ std::optional<Event> ImportEvent(const api::Cluster& cluster, const kube::Json& 
   return Event{phase == "Failed", "Import" + phase, message};
 }
 
-// The Job goes with its source, and nothing else renews the source's pause.
+// Removing the source deletes the Job, and nothing else renews the source's pause.
 std::optional<Event> AbandonedImportEvent(const api::Cluster& cluster) {
   const kube::Json& before = kube::PartAt(cluster.status, "/import");
   const std::string source = TextAt(before, "/from");
