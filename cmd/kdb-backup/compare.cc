@@ -10,6 +10,7 @@
 #include "cmd/kdb-backup/print.h"
 #include "pkg/base/status.h"
 #include "pkg/migrate/compare/compare.h"
+#include "pkg/migrate/follow/mark.h"
 
 namespace kdb {
 namespace {
@@ -62,6 +63,7 @@ absl::StatusOr<compare::Options> OptionsOf(const CompareFlags& flags) {
   options.tolerance_ms = static_cast<int64_t>(flags.tolerance_seconds * 1000);
   options.wait = std::chrono::milliseconds(static_cast<int64_t>(flags.wait_seconds * 1000));
   options.sample = flags.sample;
+  options.offset_keys = migrate::follow::MarkKeys();
   options.sleep = [](std::chrono::milliseconds pause) { std::this_thread::sleep_for(pause); };
   return options;
 }

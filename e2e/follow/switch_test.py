@@ -98,6 +98,7 @@ def difference(stage):
     source = stage.source()
     source.repeat(3000, "'set', 'key:' .. n, n")
     tool = stage.caught_up(source)
+    stage.compare(source, 0, "3000 on the target", "16 keys hold the offsets", flags=("--sample", 10))
     stage.ours.do("SET key:77 other")
     tool.enter("switch")
     expect("an invitation to move", MAY_MOVE in tool.ends(DIFFERENT, '"key:77"'), False)

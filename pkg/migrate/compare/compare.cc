@@ -55,7 +55,7 @@ class Comparison {
     }
     CountKeys(target_, &Summary::Counts::target);
     KDB_RETURN_IF_ERROR(CompareLibraries());
-    for (const auto& [database, counts] : summary_.databases) {
+    for (auto& [database, counts] : summary_.databases) {
       KDB_RETURN_IF_ERROR(CompareDatabase(database, counts));
     }
     return std::move(summary_);
@@ -143,7 +143,7 @@ class Comparison {
     return absl::OkStatus();
   }
 
-  absl::Status CompareDatabase(size_t database, const Summary::Counts& counts) {
+  absl::Status CompareDatabase(size_t database, Summary::Counts& counts) {
     database_ = database;
     readable_.clear();
     for (const Source& source : sources_) {
@@ -160,14 +160,29 @@ class Comparison {
     }
     KDB_RETURN_IF_ERROR(target_.Select(database));
     for (const Source* source : readable_) KDB_RETURN_IF_ERROR(source->server->Select(database));
+    KDB_ASSIGN_OR_RETURN(offset_keys_, CountOffsetKeys());
+    counts.target -= std::min<uint64_t>(counts.target, offset_keys_);
     for (const Source* source : readable_) KDB_RETURN_IF_ERROR(ScanSource(*source));
     KDB_RETURN_IF_ERROR(ScanTarget());
+    // A sample meets only some of them.
+    if (offset_keys_ > 0) summary_.notes[notes::kOffsetKey] = offset_keys_;
     KDB_RETURN_IF_ERROR(CompareNamedKeys(options_.also, /*outlines=*/false));
     KDB_RETURN_IF_ERROR(CompareNamedKeys(options_.outlined, /*outlines=*/true));
     return options_.sample == 0 ? absl::OkStatus() : CompareCounts();
   }
 
-  int64_t OffsetKeys() const { return database_ == 0 ? options_.offset_keys : 0; }
+  absl::StatusOr<int64_t> CountOffsetKeys() {
+    if (database_ != 0) return 0;
+    Names found;
+    for (const std::string& key : options_.offset_keys) {
+      // The user may lack the right to read these keys.
+      KDB_ASSIGN_OR_RETURN(const Answer exists, target_.CallOrError({"EXISTS", key}));
+      if (IsTemporary(exists)) return target_.Named(absl::UnavailableError(exists.text));
+      if (!exists.is_error() && exists.number != 0) found.push_back(key);
+    }
+    KDB_ASSIGN_OR_RETURN(found, WithoutKeysOfSources(std::move(found)));
+    return std::ssize(found);
+  }
 
   absl::StatusOr<bool> HaveAsManyKeysWithoutExpiry() {
     KDB_ASSIGN_OR_RETURN(std::optional<int64_t> left, target_.KeysWithoutExpiry());
@@ -176,7 +191,7 @@ class Comparison {
       if (!left || !keys) return false;
       *left -= *keys;
     }
-    return left == OffsetKeys();
+    return left == offset_keys_;
   }
 
   absl::StatusOr<Findings> LookAtCounts() {
@@ -186,7 +201,7 @@ class Comparison {
       of_sources += count.number;
     }
     KDB_ASSIGN_OR_RETURN(Answer of_target, target_.Call({"DBSIZE"}));
-    of_target.number -= OffsetKeys();
+    of_target.number -= offset_keys_;
     if (of_sources == of_target.number) return Findings();
     // Keys go on expiring on the source when its writers have stopped, and the target learns later.
     KDB_ASSIGN_OR_RETURN(const bool same_without_expiry, HaveAsManyKeysWithoutExpiry());
@@ -373,6 +388,7 @@ class Comparison {
   uint64_t scanned_ = 0;
 
   size_t database_ = 0;
+  int64_t offset_keys_ = 0;              // in database_ of the target
   std::vector<const Source*> readable_;  // the sources that have database_
   std::map<const Source*, Findings> suspects_;
   size_t suspect_bytes_ = 0;

@@ -33,9 +33,12 @@ struct Options {
   uint64_t sample = 0;
   // Unless it is 0, the scan of a source skips keys with a higher MEMORY USAGE.
   int64_t max_scanned_bytes = 0;
-  KeysByDatabase also;      // are compared beside the sample
-  KeysByDatabase outlined;  // so are these, but large ones only by type, length and expiry
-  int64_t offset_keys = 0;  // in the target; the counts leave them out
+  // These keys are compared in addition to the sample.
+  KeysByDatabase also;
+  // These keys are compared too, but large ones only by type, length and expiry.
+  KeysByDatabase outlined;
+  // The counts of database 0 leave out these keys, if only the target has them.
+  std::vector<std::string> offset_keys;
 
   std::function<void(std::chrono::milliseconds)> sleep;
   // Is called often, with numbers of keys.

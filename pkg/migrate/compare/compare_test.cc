@@ -243,5 +243,17 @@ TEST_F(CompareRun, AnOutlineSparesOnlyLargeKeysOfEqualLength) {
   EXPECT_EQ(Run().size(), 1u);
 }
 
+TEST_F(CompareRun, ASampleDoesNotCountTheOffsetsOfAnImport) {
+  options_.sample = 1;
+  options_.offset_keys = {"__kdb-import__:1", "__kdb-import__:2", "__kdb-import__:3"};
+  PutBoth("A", {});
+  PutBoth("__kdb-import__:1", {});
+  to_["__kdb-import__:2"] = {};
+  ExpectEqualWith(notes::kOffsetKey);
+  EXPECT_EQ(summary_.databases[0].target, 2u);
+  from_["z"] = {};
+  EXPECT_EQ(Run(), Lines{"database 0: keys: 3 on the source, 2 on the target"});
+}
+
 }  // namespace
 }  // namespace kdb::migrate::compare

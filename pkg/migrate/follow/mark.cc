@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <array>
 #include <sstream>
 
 #include "pkg/migrate/compare/compare.h"
@@ -19,9 +18,11 @@ size_t LaneOf(std::string_view key, uint8_t database) {
   return shard::SlotOf(key, database) / (shard::kSlots / kLanes);
 }
 
-const std::string& MarkKey(size_t lane) {
+const std::string& MarkKey(size_t lane) { return MarkKeys()[lane]; }
+
+const std::vector<std::string>& MarkKeys() {
   static const auto kKeys = [] {
-    std::array<std::string, kLanes> keys;
+    std::vector<std::string> keys(kLanes);
     for (size_t each = 0; each < kLanes; ++each) {
       int number = 0;
       do {
@@ -30,7 +31,7 @@ const std::string& MarkKey(size_t lane) {
     }
     return keys;
   }();
-  return kKeys[lane];
+  return kKeys;
 }
 
 std::string EncodeMark(const Mark& mark) {

@@ -18,6 +18,8 @@ using Lanes = std::bitset<kLanes>;
 size_t LaneOf(std::string_view key, uint8_t database);
 // The key is in database 0, and in that lane.
 const std::string& MarkKey(size_t lane);
+// Returns the keys of all lanes, in order.
+const std::vector<std::string>& MarkKeys();
 
 // A place between two commands of a source's replication stream.
 struct Position {

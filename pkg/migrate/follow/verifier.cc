@@ -24,7 +24,7 @@ absl::StatusOr<compare::Summary> Verifier::Run(compare::Options comparison) {
   comparison.target = options_.target;
   comparison.source_access = options_.source_access;
   comparison.target_access = options_.target_access;
-  comparison.offset_keys = kLanes;
+  comparison.offset_keys = MarkKeys();
   comparison.progress = [this](uint64_t done, uint64_t total) { meter_.Advance(done, total); };
   comparison.interruption = [this] { return runtime_.Sleep(Millis(0)); };
   comparison.report = [this](const std::string& subject, const compare::Finding& finding) {
