@@ -2,7 +2,7 @@
 
 from e2e.features.replication import info, offset_of
 from e2e.follow.stage import Stage, run_scenes
-from e2e.follow.tool import NEEDS_RESTART, STOPPED
+from e2e.follow.tool import DIFFERENT, NEEDS_RESTART, STOPPED
 from e2e.harness.cluster import free_ports, metric, wait_for
 from e2e.harness.redis_client import command
 from e2e.harness.redis_server import redis_7_4, valkey_9
@@ -86,6 +86,15 @@ def fail_over_loses_a_write(stage):
     tool.ends(NEEDS_RESTART, "--restart")
 
 
+def two_primaries(stage):
+    first = stage.source()
+    second = replica_of(stage, first)
+    tool = stage.caught_up(first)
+    second.do("REPLICAOF NO ONE; INCR other")
+    tool.enter("switch")
+    tool.ends(DIFFERENT, f"{second.port} was promoted")
+
+
 def short_backlog(stage):
     source = stage.source(repl_backlog_size="16kb")
     source.do("SET old 1")
@@ -128,5 +137,5 @@ def shows_its_lag(stage):
     tool.until("no lag", lambda: metric(address, "kdb_import_lag_bytes") == 0)
 
 
-run_scenes([tls_and_users, broken_link, source_fails_over, fail_over_loses_a_write, short_backlog, busy_source, second_tool,
-            shows_its_lag])
+run_scenes([tls_and_users, broken_link, source_fails_over, fail_over_loses_a_write, two_primaries, short_backlog, busy_source,
+            second_tool, shows_its_lag])

@@ -24,8 +24,8 @@ constexpr Millis kMeasureInterval(200);
 std::string_view WayOnAfter(Ending ending) {
   switch (ending) {
     case Ending::kDifferent:
-      return "Nothing was switched, and the source goes on. Delete or rewrite those keys at the "
-             "source and run the same command again, or pass --restart.";
+      return "Nothing was switched, and the source goes on. Delete or rewrite any named keys at "
+             "the source and run the same command again, or pass --restart.";
     case Ending::kNeedsRestart:
       return "The import cannot resume. Pass --restart to empty the target and start again.";
     case Ending::kUnconfirmed:

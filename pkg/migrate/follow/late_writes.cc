@@ -22,25 +22,6 @@ LateWrites::LateWrites(Runtime& runtime, const Links& links, Applier& applier,
       last_(std::move(last)),
       target_(std::move(target)) {
   for (const Link& link : links) sources_.push_back(link.NewPeer());
-  for (const SourceState& state : last_) replicas_.push_back(state.relatives);
-}
-
-absl::Status LateWrites::CheckReplicas() {
-  for (size_t source = 0; source < links_.size(); ++source) {
-    Peer replica = links_[source].NewPeer();
-    for (const std::string& address : replicas_[source]) {
-      replica.MoveTo(address);
-      const absl::StatusOr<SourceState> state = Inspect(replica);
-      if (!state.ok()) {
-        runtime_.Say("warning: cannot tell whether a replica was promoted: " +
-                     MessageOf(state.status()));
-      } else if (state->is_primary && state->former_history == links_[source].history()) {
-        return absl::AbortedError(fmt::format(
-            "the replica {} was promoted during the switch, and may have taken writes", address));
-      }
-    }
-  }
-  return absl::OkStatus();
 }
 
 absl::Status LateWrites::Check() {

@@ -18,8 +18,6 @@ class LateWrites {
 
   // Reads each stream up to its source's present offset. ABORTED names the first late writes.
   absl::Status Check();
-  // ABORTED: a replica has become a primary, so it may have writes that no stream shows.
-  absl::Status CheckReplicas();
 
  private:
   absl::Status CheckSource(size_t source, std::vector<std::string>& late);
@@ -29,7 +27,6 @@ class LateWrites {
   const Links& links_;
   Applier& applier_;
   std::vector<SourceState> last_;
-  std::vector<std::vector<std::string>> replicas_;  // of each source, when the applier stopped
   std::vector<Peer> sources_;
   Peer target_;
 };

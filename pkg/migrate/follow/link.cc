@@ -14,6 +14,7 @@ constexpr Millis kLookInterval(500);
 constexpr int kMaxSnapshots = 3;
 // After a shorter read the link waits a moment, so that the next one takes many writes.
 constexpr size_t kBusyReadBytes = 8 << 10;
+constexpr size_t kMaxSeenReplicas = 32;
 
 }  // namespace
 
@@ -25,7 +26,9 @@ Link::Link(Runtime& runtime, const Access& access, const SourceState& primary,
       spool_(runtime, max_spool_bytes),
       watcher_(primary.address, access),
       relatives_(primary.relatives),
-      address_(primary.address) {}
+      address_(primary.address) {
+  RememberReplicas();
+}
 
 std::string Link::address() const {
   MutexLock lock(mutex_);
@@ -53,6 +56,37 @@ absl::StatusOr<SourceState> Link::AwaitState(Peer& peer) const {
     KDB_RETURN_IF_ERROR(RequireUnchanged(state, peer));
     return state;
   });
+}
+
+// A promoted replica leaves its primary's list at once.
+void Link::RememberReplicas() {
+  MutexLock lock(mutex_);
+  for (const std::string& replica : relatives_) {
+    std::erase(seen_replicas_, replica);
+    seen_replicas_.push_back(replica);
+    if (seen_replicas_.size() > kMaxSeenReplicas) seen_replicas_.pop_front();
+  }
+}
+
+absl::Status Link::CheckReplicas() const {
+  std::deque<std::string> replicas;
+  {
+    MutexLock lock(mutex_);
+    replicas = seen_replicas_;
+  }
+  for (const std::string& replica : replicas) {
+    KDB_RETURN_IF_ERROR(runtime_.Sleep(Millis(0)));
+    Peer peer(replica, access_);
+    const absl::StatusOr<SourceState> state = Inspect(peer);
+    if (!state.ok()) {
+      runtime_.Say("warning: cannot tell whether a replica was promoted: " +
+                   MessageOf(state.status()));
+    } else if (state->is_primary && state->former_history == history()) {
+      return absl::AbortedError(
+          fmt::format("the replica {} was promoted, and may have taken writes", replica));
+    }
+  }
+  return absl::OkStatus();
 }
 
 absl::Status Link::RequireUnchanged(const SourceState& state, Peer& peer) const {
@@ -129,6 +163,7 @@ absl::Status Link::Pump() {
   KDB_RETURN_IF_ERROR(RequireUnchanged(*state, watcher_));
   reported_ = state->offset;
   relatives_ = std::move(state->relatives);
+  RememberReplicas();
   return absl::OkStatus();
 }
 

@@ -49,6 +49,9 @@ class Link {
   // Asks the primary through `peer`, and waits through a fail-over. DATA_LOSS: its slots have
   // changed.
   absl::StatusOr<SourceState> AwaitState(Peer& peer) const;
+  // Asks the replicas that the primary has had during this run. ABORTED: one has become a primary,
+  // so it may have writes that the stream lacks.
+  absl::Status CheckReplicas() const;
 
  private:
   absl::Status RequireUnchanged(const SourceState& state, Peer& peer) const;
@@ -56,6 +59,7 @@ class Link {
   absl::Status Reconnect(const Position& newest);
   absl::Status Pump();
   void Adopt(const std::string& address);
+  void RememberReplicas();
 
   Runtime& runtime_;
   const Access& access_;
@@ -82,6 +86,7 @@ class Link {
   mutable Mutex mutex_;
   std::string address_ ABSL_GUARDED_BY(mutex_);
   std::string history_ ABSL_GUARDED_BY(mutex_);
+  std::deque<std::string> seen_replicas_ ABSL_GUARDED_BY(mutex_);  // the last seen comes last
 };
 
 // In the order of Mark::positions.

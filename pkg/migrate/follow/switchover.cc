@@ -124,6 +124,7 @@ absl::StatusOr<std::vector<SourceState>> Switchover::CompareAndStop() {
       if (verifier_.found_differences()) ending_ = Ending::kDifferent;
       return status;
     }
+    KDB_RETURN_IF_ERROR(RequireNoPromotion());
     KDB_RETURN_IF_ERROR(AwaitShortLag());
     if (parts_.ledger.doubts() != doubts) continue;
 
@@ -143,6 +144,18 @@ absl::StatusOr<std::vector<SourceState>> Switchover::CompareAndStop() {
   }
   return absl::AbortedError(
       "the target lost replies during each comparison; switch when its servers are stable");
+}
+
+absl::Status Switchover::RequireNoPromotion() {
+  for (const Link& link : parts_.links) {
+    const absl::Status status = link.CheckReplicas();
+    KDB_RETURN_IF_ERROR(runtime_.Sleep(Millis(0)));
+    if (status.ok()) continue;
+    // The next run does not know that replica, so a Job must not retry on its own.
+    ending_ = Ending::kDifferent;
+    return absl::AbortedError(MessageOf(status) + "; if your clients use it, pass it as --from");
+  }
+  return absl::OkStatus();
 }
 
 absl::Status Switchover::Switch() {
@@ -186,7 +199,7 @@ absl::Status Switchover::AwaitConfirmation(LateWrites& late) {
   }
   KDB_RETURN_IF_ERROR(pause_.End());
   KDB_RETURN_IF_ERROR(runtime_.Sleep(kLastWatch));
-  KDB_RETURN_IF_ERROR(late.CheckReplicas());
+  for (const Link& link : parts_.links) KDB_RETURN_IF_ERROR(link.CheckReplicas());
   KDB_RETURN_IF_ERROR(late.Check());
   ending_ = Ending::kSwitched;
   runtime_.Say("switched: the target has every write of the source, which you can now shut down");

@@ -38,6 +38,7 @@ class Switchover {
   absl::Status AwaitRequest();
   // Returns the states at which the target stands, with the applier stopped.
   absl::StatusOr<std::vector<SourceState>> CompareAndStop();
+  absl::Status RequireNoPromotion();
   absl::Status Switch();
   absl::Status Release(LateWrites& late);
   absl::Status AwaitConfirmation(LateWrites& late);

@@ -143,6 +143,7 @@ TEST_F(SwitchoverTest, NamesOnlyTheLateDeletionOfALiveField) {
 
 TEST_F(SwitchoverTest, NoticesAReplicaThatWasPromotedInThePause) {
   source_.info = "slave0:ip=b,port=1,state=online\n";
+  sources_["b:1"].info = "role:slave\n";
   At("paused", [&] { sources_["b:1"].BecomeSuccessorOf(source_); });
   ExpectEnding(Ending::kUnconfirmed, "b:1 was promoted");
 }
@@ -154,6 +155,20 @@ TEST_F(SwitchoverTest, DoesNotCallTheClientsAfterAWriteDuringTheRelease) {
   };
   ExpectEnding(Ending::kNeedsRestart, "SET \"late\"");
   EXPECT_THAT(said_, Not(HasSubstr("clients may move")));
+}
+
+TEST_F(SwitchoverTest, DoesNotPauseAfterAReplicaWasPromoted) {
+  options_.switches = false;
+  runtime_->After(1000, [&] { source_.info = "slave0:ip=b,port=1,state=online\n"; });
+  runtime_->After(3000, [&] {
+    sources_["b:1"].BecomeSuccessorOf(source_);
+    source_.info.clear();
+  });
+  runtime_->After(5000, [&] { runtime_->word = "switch"; });
+  ExpectEnding(Ending::kDifferent, "b:1 was promoted");
+  EXPECT_THAT(said_, Not(HasSubstr("paused")));
+  options_.switches = true;
+  ExpectSwitch();
 }
 
 }  // namespace
