@@ -53,6 +53,7 @@ class FakeServer {
   // Replies by the start of a command's line.
   std::map<std::string, std::string> scripted;
   bool is_down = false;
+  int failed_calls = 0;  // on broken connections
 
  protected:
   struct Session {
@@ -103,7 +104,7 @@ class FakeServer {
     explicit Socket(FakeServer& server) : server_(server), generation_(server.generation_) {}
 
     absl::Status Send(std::string_view bytes) override {
-      if (IsBroken()) return absl::UnavailableError("broken pipe");
+      if (IsBroken()) return Fail("broken pipe");
       while (const std::optional<resp::Reply> request = resp::ReadReply(bytes)) {
         Command command;
         for (const resp::Reply& word : request->elements) command.emplace_back(word.text);
@@ -114,7 +115,7 @@ class FakeServer {
       return absl::OkStatus();
     }
     absl::Status Receive(std::string* bytes) override {
-      if (IsBroken()) return absl::UnavailableError("connection reset");
+      if (IsBroken()) return Fail("connection reset");
       if (unread_.empty()) return absl::InternalError("no reply is due");
       bytes->append(std::exchange(unread_, ""));
       return absl::OkStatus();
@@ -122,7 +123,7 @@ class FakeServer {
     // Small pieces end within commands, and within a snapshot's end mark.
     absl::Status ReceiveWithin(std::chrono::milliseconds /*wait*/, std::string* bytes) override {
       constexpr size_t kPiece = 23;
-      if (IsBroken()) return absl::UnavailableError("connection reset");
+      if (IsBroken()) return Fail("connection reset");
       unread_ += server_.Push(session_);
       bytes->append(unread_, 0, kPiece);
       unread_.erase(0, kPiece);
@@ -130,6 +131,10 @@ class FakeServer {
     }
 
    private:
+    absl::Status Fail(const char* cause) {
+      ++server_.failed_calls;
+      return absl::UnavailableError(cause);
+    }
     bool IsBroken() const {
       return session_.is_broken || server_.is_down || generation_ != server_.generation_;
     }

@@ -184,19 +184,20 @@ absl::Status Ledger::Commit(size_t source, std::span<const Write> writes, const 
     if (behind[lane]) mark->positions[source] = end;
   }
 
+  // Both loops end at the first failed connection. A silent proxy would cost a timeout for each.
   absl::Status worst;
-  const auto succeeded = [&](const absl::Status& status) {
-    if (worst.ok() || absl::IsDataLoss(status)) worst = status;
-    return status.ok();
-  };
   std::vector<Transaction*> sent;
   for (Transaction& transaction : transactions) {
     if ((transaction.lanes() & behind).none()) continue;
-    if (succeeded(transaction.SendCommit(Lacking(writes, transaction.lanes(), offsets), marks))) {
-      sent.push_back(&transaction);
-    }
+    worst = transaction.SendCommit(Lacking(writes, transaction.lanes(), offsets), marks);
+    if (!worst.ok()) break;
+    sent.push_back(&transaction);
   }
-  for (Transaction* transaction : sent) succeeded(transaction->ReadOutcome());
+  for (Transaction* transaction : sent) {
+    const absl::Status outcome = transaction->ReadOutcome();
+    if (worst.ok() || absl::IsDataLoss(outcome)) worst = outcome;
+    if (!transaction->is_answered()) break;
+  }
   doubts_ += std::ranges::count_if(transactions, &Transaction::is_in_doubt);
   return worst;
 }

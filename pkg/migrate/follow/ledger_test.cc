@@ -160,5 +160,17 @@ TEST_F(LedgerTest, SplitsAWideWriteByLaneAndLosesNoPart) {
   ExpectAllAppliedOnce();
 }
 
+TEST_F(LedgerTest, DoesNotWaitForEachConnectionToALostProxy) {
+  for (int i = 0; i < 100; ++i) Add(fmt::format("APPEND k{} x", i));
+  size_t sent = 0;
+  target_.fate = [&](const auto&) {
+    if (++sent == kLanes / 2) target_.BreakConnections();
+    return Fate::kAnswered;
+  };
+  ExpectAllAppliedOnce();
+  EXPECT_EQ(target_.failed_calls, 2);  // one send and one read
+  EXPECT_GT(ledger_->doubts(), 0u);
+}
+
 }  // namespace
 }  // namespace kdb::migrate::follow

@@ -81,6 +81,7 @@ absl::Status Transaction::ReadOutcome() {
       refused = absl::FailedPreconditionError(Refusal(i, queued));
   }
   KDB_ASSIGN_OR_RETURN(const Answer replies, peer_.NextAsItIs());
+  is_answered_ = true;
   is_in_doubt_ &= replies.text.starts_with("UNKNOWN ");
   if (compare::IsTemporary(replies)) {
     peer_.Close();

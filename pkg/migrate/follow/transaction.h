@@ -37,6 +37,8 @@ class Transaction {
   absl::Status ReadOutcome();
   // Whether writes may have been executed whose replies were not read.
   bool is_in_doubt() const { return is_in_doubt_; }
+  // Whether ReadOutcome got a reply to EXEC, which may be an error.
+  bool is_answered() const { return is_answered_; }
 
  private:
   std::string Refusal(size_t command, const Answer& error) const;
@@ -44,6 +46,7 @@ class Transaction {
   Peer& peer_;
   const Lanes lanes_;
   bool is_in_doubt_ = false;
+  bool is_answered_ = false;
   std::vector<const Write*> queued_;  // for each command; null for SELECT and the marks
 };
 
