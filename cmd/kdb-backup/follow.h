@@ -14,6 +14,7 @@ struct FollowFlags {
   std::string scratch = "/var/tmp";
   std::string max_spool = "4GiB";
   int patience_seconds = 120;
+  int max_pause_seconds = 60;
   bool restart = false;
   bool switches = false;
   std::string control;

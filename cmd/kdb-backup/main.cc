@@ -101,6 +101,11 @@ void AddFollow(CLI::App& verb, FollowFlags& flags) {
       ->check(CLI::Range(1, 86400))
       ->capture_default_str()
       ->needs(follow);
+  verb.add_option("--max-pause", flags.max_pause_seconds,
+                  "Seconds that the switch may pause the source's writes for its last comparison")
+      ->envname("KDB_MAX_PAUSE")
+      ->check(CLI::Range(1, 86400))
+      ->capture_default_str();
   verb.add_flag("--restart", flags.restart,
                 "Empty a target that has an unfinished import, and start again")
       ->needs(follow);

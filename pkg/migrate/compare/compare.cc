@@ -281,6 +281,7 @@ class Comparison {
   }
 
   absl::Status SuspectAtOwners(Names keys, bool outlines) {
+    KDB_RETURN_IF_ERROR(options_.interruption());
     for (const Source* source : readable_) {
       const auto own = std::partition(
           keys.begin(), keys.end(), [&](const std::string& key) { return !source->MayHave(key); });

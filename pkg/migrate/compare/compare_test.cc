@@ -255,5 +255,16 @@ TEST_F(CompareRun, ASampleDoesNotCountTheOffsetsOfAnImport) {
   EXPECT_EQ(Run(), Lines{"database 0: keys: 3 on the source, 2 on the target"});
 }
 
+TEST_F(CompareRun, CanBeInterruptedAmongNamedKeys) {
+  PutBoth("a", {});
+  for (int i = 0; i < 5000; ++i) options_.also[0].insert(std::to_string(i));
+  absl::Status cause;
+  source_.before = [&](const std::vector<std::string>& command) {
+    if (command.back() == "1000") cause = absl::CancelledError("interrupted");
+  };
+  options_.interruption = [&] { return cause; };
+  EXPECT_EQ(Run(), Lines{"interrupted"});
+}
+
 }  // namespace
 }  // namespace kdb::migrate::compare

@@ -1,6 +1,7 @@
 // Defines the options of a live import, and the ways it can end.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <string>
 
@@ -13,8 +14,9 @@ struct Options {
   std::string target;
   Access source_access;
   Access target_access;
-  uint64_t run_id = 0;           // differs from that of every other run
-  uint64_t max_spool_bytes = 0;  // of all sources together
+  uint64_t run_id = 0;                 // differs from that of every other run
+  uint64_t max_spool_bytes = 0;        // of all sources together
+  std::chrono::seconds max_pause{60};  // until the last comparison has passed
   bool restarts = false;
   bool switches = false;  // without waiting for the word
 };

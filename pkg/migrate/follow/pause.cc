@@ -14,7 +14,8 @@ constexpr Millis kPauseRenewal(1000);
 
 }  // namespace
 
-Pause::Pause(Runtime& runtime, const Links& links) : runtime_(runtime), links_(links) {
+Pause::Pause(Runtime& runtime, const Links& links, Millis limit)
+    : runtime_(runtime), links_(links), limit_(limit) {
   for (const Link& link : links) sources_.push_back(link.NewPeer());
 }
 
@@ -27,7 +28,34 @@ absl::Status Pause::Extend(size_t source) {
   });
 }
 
+absl::Status Pause::Lift(size_t source) {
+  sources_[source].Close();  // a stopped import gets only one try
+  return Retry(runtime_, [&] { return sources_[source].Call({"CLIENT", "UNPAUSE"}).status(); });
+}
+
+absl::StatusOr<Millis> Pause::Renew(size_t source, SteadyTime deadline) {
+  if (!is_kept_ && runtime_.clock().Now() >= deadline) {
+    runtime_.Stop(absl::DeadlineExceededError(
+        fmt::format("the switch was not ready after a pause of {:.0f} s; check the target, choose "
+                    "a time with fewer writes, or raise --max-pause",
+                    Seconds(limit_))));
+  }
+  // Keep takes these two steps in the opposite order, so it fails whenever the pause is lifted.
+  if (absl::Status cause = runtime_.Sleep(Millis(0)); !cause.ok() && !is_kept_) {
+    KDB_RETURN_IF_ERROR(Lift(source));
+    return cause;
+  }
+  KDB_RETURN_IF_ERROR(Extend(source));
+  return kPauseRenewal;
+}
+
+absl::Status Pause::Keep() {
+  is_kept_ = true;
+  return runtime_.Sleep(Millis(0));
+}
+
 absl::StatusOr<bool> Pause::Begin() {
+  const SteadyTime deadline = runtime_.clock().Now() + limit_;
   for (size_t source = 0; source < sources_.size(); ++source) {
     const absl::Status status = Extend(source);
     if (absl::IsFailedPrecondition(status)) {
@@ -37,10 +65,8 @@ absl::StatusOr<bool> Pause::Begin() {
       return false;
     }
     KDB_RETURN_IF_ERROR(status);
-    renewals_.push_back(runtime_.Start([this, source]() -> absl::StatusOr<Millis> {
-      KDB_RETURN_IF_ERROR(Extend(source));
-      return kPauseRenewal;
-    }));
+    renewals_.push_back(
+        runtime_.Start([this, source, deadline] { return Renew(source, deadline); }));
   }
   runtime_.Say("paused the source's writes");
   return true;
@@ -50,12 +76,7 @@ absl::Status Pause::End() {
   const size_t paused = renewals_.size();
   renewals_.clear();
   absl::Status status;
-  for (size_t source = 0; source < paused; ++source) {
-    sources_[source].Close();  // a stopped import gets only one try
-    status.Update(Retry(runtime_, [&] {
-      return sources_[source].Call({"CLIENT", "UNPAUSE"}).status();
-    }));
-  }
+  for (size_t source = 0; source < paused; ++source) status.Update(Lift(source));
   if (!absl::IsFailedPrecondition(status)) return status;
   runtime_.Say(fmt::format("warning: {}; the pause ends by itself in {:.0f} s", MessageOf(status),
                            Seconds(kPauseTime)));

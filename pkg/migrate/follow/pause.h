@@ -2,6 +2,7 @@
 // through.
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <vector>
 
@@ -12,17 +13,25 @@ namespace kdb::migrate::follow {
 // Without End, the pause runs out by itself after this object is gone. Not thread-safe.
 class Pause {
  public:
-  Pause(Runtime& runtime, const Links& links);
+  Pause(Runtime& runtime, const Links& links, Millis limit);
 
   // Pauses all sources, and keeps renewing that. If one refuses, it warns and returns false.
+  // A pause that reaches `limit` stops the runtime. Any stop ends the pause within a second, even
+  // while the caller waits for a server.
   absl::StatusOr<bool> Begin();
+  // Lifts the limit, and lets the pause outlast a stop. It fails if the runtime has stopped.
+  absl::Status Keep();
   absl::Status End();
 
  private:
   absl::Status Extend(size_t source);
+  absl::Status Lift(size_t source);
+  absl::StatusOr<Millis> Renew(size_t source, SteadyTime deadline);
 
   Runtime& runtime_;
   const Links& links_;
+  const Millis limit_;
+  std::atomic<bool> is_kept_ = false;
   std::vector<Peer> sources_;
   std::vector<std::unique_ptr<Worker>> renewals_;  // one for each paused source
 };

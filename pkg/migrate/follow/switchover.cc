@@ -30,7 +30,7 @@ Switchover::Switchover(const Parts& parts)
     : parts_(parts),
       runtime_(parts.runtime),
       verifier_(parts.runtime, parts.options, parts.links, parts.meter),
-      pause_(parts.runtime, parts.links) {
+      pause_(parts.runtime, parts.links, parts.options.max_pause) {
   for (const Link& link : parts.links) sources_.push_back(link.NewPeer());
 }
 
@@ -170,6 +170,7 @@ absl::Status Switchover::Switch() {
   KDB_RETURN_IF_ERROR(runtime_.Sleep(Millis(0)));
   if (verifier_.found_differences()) ending_ = Ending::kDifferent;
   KDB_RETURN_IF_ERROR(compared);
+  KDB_RETURN_IF_ERROR(pause_.Keep());
   KDB_RETURN_IF_ERROR(Release(late));
   return AwaitConfirmation(late);
 }

@@ -1,5 +1,6 @@
 #include <fmt/format.h>
 
+#include <chrono>
 #include <set>
 #include <string>
 
@@ -11,6 +12,7 @@ namespace {
 using SwitchoverTest = FollowFixture;
 
 TEST_F(SwitchoverTest, WaitsForBothWordsAndRenewsThePause) {
+  options_.max_pause = std::chrono::seconds(2);  // does not bound the wait for the clients
   options_.switches = false;
   runtime_->After(3000, [&] {
     EXPECT_EQ(runtime_->shown.phase, Phase::kCaughtUp);
@@ -168,6 +170,15 @@ TEST_F(SwitchoverTest, DoesNotPauseAfterAReplicaWasPromoted) {
   ExpectEnding(Ending::kDifferent, "b:1 was promoted");
   EXPECT_THAT(said_, Not(HasSubstr("paused")));
   options_.switches = true;
+  ExpectSwitch();
+}
+
+TEST_F(SwitchoverTest, EndsAPauseThatReachesItsLimit) {
+  options_.max_pause = std::chrono::seconds(2);
+  At("paused", [&] { target_.is_down = true; });
+  ExpectEnding(Ending::kStopped, "raise --max-pause");
+  EXPECT_EQ(source_.pauses, 0);
+  target_.is_down = false;
   ExpectSwitch();
 }
 
