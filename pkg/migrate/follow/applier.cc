@@ -55,6 +55,7 @@ absl::StatusOr<uint64_t> Applier::ApplyBatch(size_t source) {
     if (link.first_state().sends_relative_times)
       times.Note(args, writes.back().database, writes.size() - 1);
     if (!MayBeExpiry(args) && !IsReplicatedRead(args)) ++client_writes_;
+    inexact_keys_.Note(args, writes.back().database);
     cost += added;
   }
   if (reader.offset() == link.applied() && runtime_.clock().Now() < next_check_) return 0;

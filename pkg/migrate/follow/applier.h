@@ -5,13 +5,14 @@
 #include <cstdint>
 #include <vector>
 
+#include "pkg/migrate/follow/inexact_keys.h"
 #include "pkg/migrate/follow/ledger.h"
 #include "pkg/migrate/follow/link.h"
 #include "pkg/migrate/follow/stream_reader.h"
 
 namespace kdb::migrate::follow {
 
-// Only client_writes() is thread-safe.
+// Only client_writes() and inexact_keys() are thread-safe.
 class Applier {
  public:
   // All links are streaming.
@@ -21,6 +22,7 @@ class Applier {
   absl::StatusOr<Millis> Step();
   // Counts the writes that expiry cannot have caused.
   uint64_t client_writes() const { return client_writes_; }
+  InexactKeys& inexact_keys() { return inexact_keys_; }
   // It has what follows the last step. No step may come after another caller has read from it.
   StreamReader& reader(size_t source) { return readers_[source]; }
 
@@ -33,6 +35,7 @@ class Applier {
   Ledger& ledger_;
   std::vector<StreamReader> readers_;
   std::vector<Peer> sources_;
+  InexactKeys inexact_keys_;
   SteadyTime next_check_;
   std::atomic<uint64_t> client_writes_ = 0;
 };

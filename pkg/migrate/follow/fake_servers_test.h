@@ -52,6 +52,7 @@ class FakeServer {
   compare::FakeRedis data;
   // Replies by the start of a command's line.
   std::map<std::string, std::string> scripted;
+  std::string sort_result;
   bool is_down = false;
   int failed_calls = 0;  // on broken connections
 
@@ -87,6 +88,8 @@ class FakeServer {
     } else if (name == "RENAME") {
       if (!keys.contains(command[1])) return "-ERR no such key\r\n";
       keys[command[2]] = keys.extract(command[1]).mapped();
+    } else if (name == "SORT") {
+      keys[command.back()].text = sort_result;
     } else if (name == "DEL") {
       keys.erase(command[1]);
     } else {

@@ -117,6 +117,7 @@ absl::StatusOr<std::vector<SourceState>> Switchover::CompareAndStop() {
     if (tries > 0) runtime_.Say("a reply of the target was lost, which could hide an error");
     parts_.meter.Enter(Phase::kComparing);
     const uint64_t doubts = parts_.ledger.doubts();
+    parts_.applier.inexact_keys().Clear();  // the full comparison covers earlier writes
     KDB_RETURN_IF_ERROR(AwaitShortLag());
     if (absl::Status status =
             verifier_.CompareRunning([this] { return CatchUp().status(); }, doubts == 0);
@@ -162,7 +163,7 @@ absl::Status Switchover::Switch() {
   KDB_ASSIGN_OR_RETURN(std::vector<SourceState> states, CompareAndStop());
   LateWrites late(runtime_, parts_.links, parts_.applier, std::move(states),
                   {parts_.options.target, parts_.options.target_access});
-  const absl::Status compared = verifier_.CompareStopped();
+  const absl::Status compared = verifier_.CompareStopped(parts_.applier.inexact_keys());
   // A late write or a lapsed hold would explain a difference, so they come first.
   KDB_RETURN_IF_ERROR(late.Check());
   holding_.reset();

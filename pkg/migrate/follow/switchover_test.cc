@@ -182,5 +182,12 @@ TEST_F(SwitchoverTest, EndsAPauseThatReachesItsLimit) {
   ExpectSwitch();
 }
 
+TEST_F(SwitchoverTest, FindsADifferentResultAfterTheFullComparison) {
+  for (int i = 0; i < 600; ++i) source_.Do(fmt::format("SET a{} v", i));
+  target_.sort_result = "another order";
+  WriteAt("compared", "SORT list ALPHA STORE k");
+  ExpectEnding(Ending::kDifferent, "key \"k\"");
+}
+
 }  // namespace
 }  // namespace kdb::migrate::follow

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <cstdint>
+#include <optional>
 #include <utility>
 
 #include "pkg/base/status.h"
@@ -115,7 +116,10 @@ absl::StatusOr<compare::Summary> Verifier::RunWithSecondLook(compare::Options co
   return summary;
 }
 
-absl::Status Verifier::CompareStopped() {
+absl::Status Verifier::CompareStopped(const InexactKeys& inexact) {
+  std::optional<compare::KeysByDatabase> tracked = inexact.Get();
+  if (!tracked) return CompareAllAgain("many writes may have had another result at the target");
+  for (auto& [database, keys] : *tracked) open_[database].merge(keys);
   compare::Options sampled;
   sampled.sample = kSampledKeys;
   sampled.max_scanned_bytes = kMaxSampledKeyBytes;
@@ -128,7 +132,11 @@ absl::Status Verifier::CompareStopped() {
   }
   if (findings_.empty()) return absl::OkStatus();
   if (summary.findings.contains(compare::Kind::kFunction)) return Fail();
-  runtime_.Say("the counts of keys differ, which expiry can cause; comparing all keys again");
+  return CompareAllAgain("the counts of keys differ, which expiry can cause");
+}
+
+absl::Status Verifier::CompareAllAgain(const std::string& reason) {
+  runtime_.Say(reason + "; comparing all keys again");
   KDB_RETURN_IF_ERROR(RunWithSecondLook({}).status());
   return findings_.empty() ? absl::OkStatus() : Fail();
 }

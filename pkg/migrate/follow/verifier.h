@@ -6,6 +6,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "pkg/migrate/compare/compare.h"
+#include "pkg/migrate/follow/inexact_keys.h"
 #include "pkg/migrate/follow/link.h"
 #include "pkg/migrate/follow/options.h"
 
@@ -22,8 +23,9 @@ class Verifier {
   // If the import `saw_all_replies`, a large key that keeps changing is not read whole in the
   // pause.
   absl::Status CompareRunning(absl::FunctionRef<absl::Status()> catch_up, bool saw_all_replies);
-  // Compares a sample, the open keys, the counts and the libraries, while the source stands still.
-  absl::Status CompareStopped();
+  // Compares a sample, the open and inexact keys, the counts and the libraries, while the source
+  // stands still.
+  absl::Status CompareStopped(const InexactKeys& inexact);
 
   bool found_differences() const { return found_differences_; }
 
@@ -31,6 +33,7 @@ class Verifier {
   absl::StatusOr<compare::Summary> Run(compare::Options comparison);
   // Fails if a key differs twice. Other findings are left to the caller.
   absl::StatusOr<compare::Summary> RunWithSecondLook(compare::Options comparison);
+  absl::Status CompareAllAgain(const std::string& reason);
   absl::Status Fail();
 
   Runtime& runtime_;

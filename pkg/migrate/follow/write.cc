@@ -20,11 +20,6 @@
 namespace kdb::migrate::follow {
 namespace {
 
-bool IsAnyOf(std::string_view word, Words names) {
-  return std::ranges::any_of(
-      names, [word](std::string_view name) { return redis::EqualsIgnoreCase(word, name); });
-}
-
 // The source has already dropped duplicates, and has put the entry's id into the command.
 void DropProducer(std::vector<std::string_view>& xadd) {
   for (auto word = xadd.begin() + 2; xadd.end() - word > 3; ++word) {
@@ -71,6 +66,11 @@ std::string_view ObjectionTo(Args args, const redis::Command* row, int64_t datab
 }
 
 }  // namespace
+
+bool IsAnyOf(std::string_view word, Words names) {
+  return std::ranges::any_of(
+      names, [word](std::string_view name) { return redis::EqualsIgnoreCase(word, name); });
+}
 
 bool ChangesNoData(Args args) {
   return args.empty() ||

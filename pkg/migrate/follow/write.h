@@ -30,6 +30,9 @@ struct Write {
 // Ends a batch of writes.
 inline constexpr uint64_t kBatchCost = 2 << 20;
 
+// Ignores case. `names` are in lower case.
+bool IsAnyOf(std::string_view word, Words names);
+
 // Whether the command changes nothing that an import keeps, as PING and PUBLISH do.
 bool ChangesNoData(Args args);
 // For all other commands except SELECT. DATA_LOSS names one that cannot be followed.
