@@ -12,6 +12,7 @@ struct FollowFlags {
   std::string source;
   Login source_login;
   std::string scratch = "/var/tmp";
+  int keep_free = 0;  // percent
   std::string max_spool = "4GiB";
   int patience_seconds = 120;
   int max_pause_seconds = 60;

@@ -6,6 +6,7 @@
 
 #include <chrono>
 #include <csignal>
+#include <cstdint>
 #include <fstream>
 #include <initializer_list>
 #include <optional>
@@ -174,6 +175,16 @@ class ProcessRuntime final : public Runtime {
                          file_system_->Open(path, OpenMode::kCreateNew));
     KDB_RETURN_IF_ERROR(file_system_->Remove(path));
     return file;
+  }
+
+  absl::Status CheckRoom(uint64_t bytes) override {
+    if (flags_.keep_free == 0) return absl::OkStatus();
+    KDB_ASSIGN_OR_RETURN(const FileSystem::Space space, file_system_->DiskSpace(flags_.scratch));
+    const uint64_t kept = space.total_bytes / 100 * flags_.keep_free;
+    if (kept + bytes <= space.available_bytes) return absl::OkStatus();
+    return absl::ResourceExhaustedError(fmt::format(
+        "{} has {} MiB free and must keep {} MiB (--keep-free; on Kubernetes, set scratch.size)",
+        flags_.scratch, space.available_bytes >> 20, kept >> 20));
   }
 
   void Say(const std::string& line) override { Print(stdout, "{}\n", line); }

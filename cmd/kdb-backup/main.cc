@@ -93,6 +93,9 @@ void AddFollow(CLI::App& verb, FollowFlags& flags) {
   verb.add_option("--scratch", flags.scratch, "Directory with room for the snapshot and the spool")
       ->envname("TMPDIR")
       ->capture_default_str();
+  verb.add_option("--keep-free", flags.keep_free, "Percent of that disk that must stay free")
+      ->envname("KDB_KEEP_FREE")
+      ->check(CLI::Range(0, 99));
   verb.add_option("--max-spool", flags.max_spool, "Bounds the writes that wait there")
       ->capture_default_str()
       ->needs(follow);

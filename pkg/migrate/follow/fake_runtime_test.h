@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdint>
 #include <functional>
 #include <list>
 #include <map>
@@ -48,6 +49,10 @@ class FakeRuntime final : public Runtime {
     return file_system_->Open(directory_ / std::to_string(++files_), OpenMode::kCreateNew);
   }
 
+  absl::Status CheckRoom(uint64_t /*bytes*/) override {
+    return has_room ? absl::OkStatus() : absl::ResourceExhaustedError("the rest must stay free");
+  }
+
   void Say(const std::string& line) override {
     said += line + "\n";
     const auto hook =
@@ -65,6 +70,7 @@ class FakeRuntime final : public Runtime {
   std::map<std::string, std::function<void()>> once;
   std::optional<std::string> word;
   bool is_disk_full = false;
+  bool has_room = true;
   std::string said;
   Progress shown;
 

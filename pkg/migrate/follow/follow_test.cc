@@ -204,5 +204,20 @@ TEST_F(FollowTest, LoadsADueKeyWhoseRenewalIsStillToCome) {
   ExpectSwitch();
 }
 
+TEST_F(FollowTest, NeitherTheSnapshotNorTheSpoolTakesReservedSpace) {
+  runtime_->has_room = false;
+  ExpectEnding(Ending::kStopped, "must stay free");
+  EXPECT_EQ(source_.snapshots, 0);
+  At("source a:1: snapshot requested", [&] { runtime_->has_room = false; });
+  ExpectEnding(Ending::kStopped, "must stay free");
+  EXPECT_TRUE(target_.Content().empty());
+  At("caught up", [&] {
+    runtime_->has_room = false;
+    source_.Do("APPEND k 1");
+  });
+  ExpectEnding(Ending::kStopped, "must stay free");
+  ExpectSwitch();
+}
+
 }  // namespace
 }  // namespace kdb::migrate::follow

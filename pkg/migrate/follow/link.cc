@@ -104,6 +104,7 @@ absl::Status Link::RequireUnchanged(const SourceState& state, Peer& peer) const 
 absl::Status Link::FetchSnapshot() {
   absl::StatusOr<std::unique_ptr<File>> file = runtime_.NewFile();
   KDB_RETURN_IF_ERROR(ScratchError(file.status()));
+  KDB_RETURN_IF_ERROR(ScratchError(runtime_.CheckRoom(0)));  // before the source forks
   KDB_ASSIGN_OR_RETURN(const SourceState primary, PrimaryOf(first_.address, access_));
   if (snapshots_ == kMaxSnapshots) {
     return absl::FailedPreconditionError(

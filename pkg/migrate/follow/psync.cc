@@ -114,6 +114,7 @@ absl::Status Psync::ReceiveSnapshot(File& file,
     const bool is_last = end <= received_.size();
     const size_t bytes =
         is_last ? end : received_.size() - std::min(received_.size(), end_mark.size());
+    KDB_RETURN_IF_ERROR(ScratchError(runtime_.CheckRoom(bytes)));
     KDB_RETURN_IF_ERROR(ScratchError(file.WriteAt(written, {received_.data(), bytes})));
     written += bytes;
     progress(written, total);

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -44,6 +45,8 @@ class Runtime {
   virtual absl::Status Sleep(Millis time) = 0;
   // The file has no name, so its space is freed even after a kill.
   virtual absl::StatusOr<std::unique_ptr<File>> NewFile() = 0;
+  // Fails if the files may not grow by `bytes`.
+  virtual absl::Status CheckRoom(uint64_t bytes) = 0;
 
   virtual void Say(const std::string& line) = 0;
   virtual void Show(const Progress& progress) = 0;

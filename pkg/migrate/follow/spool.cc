@@ -43,6 +43,7 @@ absl::Status Spool::Store(std::string_view bytes) {
       files_.push_back(std::move(file));
     }
     const std::string_view piece = bytes.substr(0, file_bytes_ - at);
+    KDB_RETURN_IF_ERROR(runtime_.CheckRoom(piece.size()));
     KDB_RETURN_IF_ERROR(last_->WriteAt(at, piece));
     appended_ += piece.size();
     bytes.remove_prefix(piece.size());
