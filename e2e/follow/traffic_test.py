@@ -3,7 +3,7 @@
 import json
 import time
 
-from e2e.features.replication import apply, info
+from e2e.features.replication import apply, info, offset_of
 from e2e.follow.stage import run_scenes
 from e2e.harness import instrumented
 from e2e.harness.redis_server import redis_7_4, valkey_9
@@ -60,6 +60,13 @@ def large_keys_and_bursts(stage):
     # Neither the script nor the RENAME fits into one of our transactions.
     source.repeat(200, "'hset', '{far}wide', n, string.rep('v', 100000)")
     source.do("RENAME {far}wide {far}renamed")
+    stage.drain(source, tool)
+    with stage.proxy_frozen():
+        apply(source, [("MSET", *(word for n in range(30) for word in (f"large:{n}", bytes(1 << 20))))])
+        # More than the limit waits in the spool. Messages cost the target nothing.
+        for _ in range(4):
+            source.repeat(MAX_MIB // 4, "'publish', 'news', string.rep('0123456789abcdef', 65536)")
+            tool.until("an empty buffer", lambda: int(info(source, "stats")["total_net_repl_output_bytes"]) >= offset_of(source))
     tool.switch()
     stage.test.summary["peak_mib"] = peak = tool.peak_mib()
     expect(f"{peak} MiB are within the limit", peak <= instrumented.memory(MAX_MIB), True)

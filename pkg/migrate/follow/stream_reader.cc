@@ -12,17 +12,33 @@
 #include "pkg/wire/limits.h"
 
 namespace kdb::migrate::follow {
+namespace {
+
+constexpr size_t kLargeCommandBytes = 1 << 20;
+
+resp::RequestParser NewStreamParser(size_t max_argument_bytes) {
+  return resp::RequestParser(
+      {.max_bulk_bytes = max_argument_bytes, .max_request_bytes = wire::kMaxRequestBytes});
+}
+
+}  // namespace
 
 StreamReader::StreamReader(Spool& spool, const Position& start, size_t max_argument_bytes)
     : spool_(spool),
       max_argument_bytes_(max_argument_bytes),
-      parser_({.max_bulk_bytes = max_argument_bytes, .max_request_bytes = wire::kMaxRequestBytes}),
+      parser_(NewStreamParser(max_argument_bytes)),
       offset_(start.offset),
       database_(start.database) {}
 
+void StreamReader::Trim() {
+  buffer_.erase(0, consumed_);
+  if (std::exchange(consumed_, 0) <= kLargeCommandBytes) return;
+  buffer_.shrink_to_fit();
+  parser_ = NewStreamParser(max_argument_bytes_);  // frees its list of arguments
+}
+
 absl::StatusOr<bool> StreamReader::ParseOne() {
   using Outcome = resp::RequestParser::Outcome;
-  constexpr size_t kSpareBytes = 1 << 20;
   while (true) {
     const std::string_view rest = std::string_view(buffer_).substr(consumed_);
     const Outcome outcome = parser_.Parse(rest);
@@ -42,10 +58,10 @@ absl::StatusOr<bool> StreamReader::ParseOne() {
           "them on the proxy, up to {} MiB, or delete the key and pass --restart",
           NameRequest(rest, database_), max_argument_bytes_, wire::kMaxRequestBytes >> 20));
     }
-    if (consumed_ > 0) buffer_.erase(0, consumed_);
-    if (std::exchange(consumed_, 0) > kSpareBytes) buffer_.shrink_to_fit();
-    if (parser_.bytes_wanted() > buffer_.capacity())
-      buffer_.reserve(parser_.bytes_wanted() + kSpareBytes);
+    Trim();
+    // Growing in steps would leave copies in the heap. Pages that stay untouched cost no memory.
+    if (buffer_.size() > kLargeCommandBytes)
+      buffer_.reserve(wire::kMaxRequestBytes + kLargeCommandBytes);
     KDB_ASSIGN_OR_RETURN(const bool has_more, spool_.Take(buffer_));
     if (!has_more) return false;
   }

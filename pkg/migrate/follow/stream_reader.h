@@ -20,6 +20,8 @@ class StreamReader {
   // Returns the next command that may change data, which is valid until the next call. It is empty
   // if no such command has fully arrived, or once `end` is reached.
   absl::StatusOr<Args> Next(int64_t end = INT64_MAX);
+  // Frees the memory of a large command. The last result of Next becomes invalid.
+  void Trim();
 
   // After the last command that was read or skipped.
   int64_t offset() const { return offset_; }
