@@ -77,7 +77,13 @@ class ThreadWorker final : public Worker {
 // The words that come by signals, standard input and the control file. Not thread-safe.
 class WordInput {
  public:
-  explicit WordInput(std::string control) : control_(std::move(control)) {}
+  explicit WordInput(std::string control) : control_(std::move(control)) {
+    // A Job's pod can get its step before it starts, so the first content counts too.
+    if (absl::AsciiStrToLower(ReadControl()) != "switch") return;
+    Print(stdout,
+          "warning: the --control file already says switch; empty it, or the switch begins when "
+          "the target has caught up\n");
+  }
 
   std::optional<std::string> Next() {
     if (TakeSignal(SIGUSR1)) return "switch";
@@ -87,11 +93,16 @@ class WordInput {
   }
 
  private:
-  std::optional<std::string> NextOfFile() {
-    if (control_.empty()) return std::nullopt;
+  std::string ReadControl() const {
+    if (control_.empty()) return "";
     std::string word(kMaxWordBytes, '\0');
     word.resize(std::ifstream(control_).read(word.data(), kMaxWordBytes).gcount());
     absl::StripAsciiWhitespace(&word);
+    return word;
+  }
+
+  std::optional<std::string> NextOfFile() {
+    std::string word = ReadControl();
     if (std::exchange(in_file_, word) == word || word.empty()) return std::nullopt;
     return word;
   }

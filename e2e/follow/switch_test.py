@@ -68,7 +68,9 @@ def clients_move(stage):
 def killed_before_the_confirmation(stage):
     source = stage.source()
     source.do("SET a old")
-    stage.follow(source, "--switch").prints(MAY_MOVE).kill()
+    control = stage.path("control")
+    control.write_text("switch")
+    stage.follow(source, "--control", control).prints("already says switch").prints(MAY_MOVE).kill()
     stage.ours.do("SET a new")
     stage.follow(source, "--restart").ends(STOPPED, "not empty")
     expect("the client's value", stage.ours.run("GET", "a"), b"new")

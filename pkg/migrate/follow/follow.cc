@@ -21,13 +21,14 @@ namespace {
 
 constexpr Millis kMeasureInterval(200);
 
-std::string_view WayOnAfter(Ending ending) {
+std::string_view AdviceAfter(Ending ending) {
   switch (ending) {
     case Ending::kDifferent:
       return "Nothing was switched, and the source goes on. Delete or rewrite any named keys at "
              "the source and run the same command again, or pass --restart.";
     case Ending::kNeedsRestart:
-      return "The import cannot resume. Pass --restart to empty the target and start again.";
+      return "The import cannot resume. If the source still has its data, pass --restart to empty "
+             "the target and start again.";
     case Ending::kUnconfirmed:
       return "The switch is done, but the target gets no later write of the source. Stop the "
              "source's clients now, because its pause runs out. Then repeat such writes at the "
@@ -52,7 +53,7 @@ class LiveImport {
     if (status.ok()) return {Ending::kSwitched, ""};
     const absl::Status cause = runtime_.Sleep(Millis(0));  // a worker may have failed first
     if (ending_ == Ending::kStopped && absl::IsDataLoss(cause)) ending_ = Ending::kNeedsRestart;
-    return {ending_, fmt::format("{}\n{}", MessageOf(cause), WayOnAfter(ending_))};
+    return {ending_, fmt::format("{}\n{}", MessageOf(cause), AdviceAfter(ending_))};
   }
 
  private:

@@ -70,7 +70,8 @@ TEST_F(FollowTest, RefusesASuccessorThatLacksWritesOfTheTarget) {
   });
   LeaveUnfinished();
   options_.source = "b:1";
-  ExpectEnding(Ending::kNeedsRestart, "has lost writes");
+  ExpectEnding(Ending::kNeedsRestart, "may have lost writes");
+  ExpectEnding(Ending::kNeedsRestart, "If the source still has its data, pass --restart");
 }
 
 TEST_F(FollowTest, GoesFromAReplicaToItsPrimary) {

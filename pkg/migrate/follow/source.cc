@@ -145,7 +145,7 @@ absl::StatusOr<SourceState> FindSuccessor(std::vector<std::string> addresses, co
     if (!state->HasReached(newest)) {
       if (!state->is_primary || state->former_history != newest.history) continue;
       return absl::DataLossError(fmt::format(
-          "source {}: a fail-over or a restart has lost writes that the import already has",
+          "source {}: a fail-over or a restart may have lost writes that the import already has",
           state->address));
     }
     if (!state->is_primary) {
