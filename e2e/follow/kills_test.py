@@ -16,6 +16,7 @@ from e2e.harness.cluster import wait_for
 from e2e.harness.two_groups import slot_of
 
 CLUSTER = "redis-cluster"
+OFFSET_KEYS = 16
 FOLLOWS = re.compile("caught up;|following:|resuming an earlier import")
 
 
@@ -72,7 +73,7 @@ class Round:
 
     def play(self):
         faults = [self.kill_tool, self.kill_proxy, self.kill_leader, self.move]
-        self.tool.until("the first keys", lambda: int(self.stage.ours.run("DBSIZE")[1:]) > 10)
+        self.tool.until("the first keys", lambda: int(self.stage.ours.run("DBSIZE")[1:]) > OFFSET_KEYS)
         self.strike(self.test.random.choice(faults), 0.05)
         self.tool.prints("caught up;")
         for _ in range(self.test.args.faults):

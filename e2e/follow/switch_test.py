@@ -5,7 +5,7 @@ import time
 from e2e.features.replication import info
 from e2e.follow.stage import run_scenes
 from e2e.follow.tool import DIFFERENT, LATE_WRITE, MAY_MOVE, NEEDS_RESTART, STOPPED, SWITCHED
-from e2e.harness.cluster import wait_for
+from e2e.harness.cluster import Failure, wait_for
 from e2e.harness.redis_client import command
 from e2e.harness.two_groups import expect
 
@@ -58,8 +58,10 @@ def clients_move(stage):
             break
         tool.confirm()  # the key expired before the pause
         stage.empty()
+    else:
+        raise Failure("the key expired before each pause")
     stage.ours.do("SET session 2; HSET cart a 2")
-    wait_for("the expiry", lambda: source.run("HGET", "cart", "a") is None, 30)
+    wait_for("the expiry", lambda: source.run("HGET", "cart", "a") is None, life_ms / 1000 + 30)
     control.write_text("done\n")
     tool.ends(SWITCHED)
     expect("the new values", stage.ours.pipeline([("GET", "session"), ("HGET", "cart", "a")]), [b"2", b"2"])
@@ -76,6 +78,14 @@ def killed_before_the_confirmation(stage):
     expect("the client's value", stage.ours.run("GET", "a"), b"new")
 
 
+def resumes_at_a_paused_source(stage):
+    """A tool that is killed in the pause leaves the source in this state."""
+    source = stage.source()
+    stage.caught_up(source).kill()
+    source.do("INCR near; INCR far; CLIENT PAUSE 600000 WRITE")
+    stage.finish(source, stage.follow(source).prints("resuming an earlier import"))
+
+
 def steady_expiry(stage):
     """Keys, and fields of a large hash, expire throughout the switch: with a pause, and without the right to one."""
     for rights in ("+@all", "+@all -client|pause"):
@@ -84,7 +94,10 @@ def steady_expiry(stage):
         source.do(f"ACL SETUSER default {rights}")
         source.repeat(5000, "'hsetex', 'fields', 'px', 4 * n, 'fields', 1, n, n")
         source.repeat(2000, "'set', n, n, 'px', 10 * n")
-        stage.follow(source, "--switch").prints(MAY_MOVE).confirm()
+        source.repeat(1000, "'set', 'slow:' .. n, n, 'px', 400 * n")
+        tool = stage.follow(source, "--switch").prints(MAY_MOVE)
+        expect("keys that have yet to expire", stage.ours.run("EXISTS", "slow:1000"), b":1")
+        tool.confirm()
 
 
 def no_right_to_pause(stage):
@@ -115,9 +128,11 @@ def difference_in_a_busy_key(stage):
     source = stage.source()
     tool = stage.caught_up(source)
     stage.ours.do("SET busy 1000000")
+    writer = stage.connect(source.port)
     tool.enter("switch")
     while not tool.ended():
-        source.do("INCR busy")
+        expect("an invitation to move", MAY_MOVE in tool.output(), False)
+        writer.send(command("INCR", "busy"))  # its reply would wait for the end of the pause
         time.sleep(0.005)
     tool.ends(DIFFERENT, '"busy"')
     expect_no_pause(source)
@@ -135,5 +150,5 @@ def lost_hold(stage):
     stage.compare(source, 1, 'missing: database 0, key "session"', 'value: database 0, key "cart"', flags=("--wait", 0))
 
 
-run_scenes([writer_stays_behind, late_deletion, clients_move, killed_before_the_confirmation, steady_expiry, no_right_to_pause,
-            difference, difference_in_a_busy_key, lost_hold])
+run_scenes([writer_stays_behind, late_deletion, clients_move, killed_before_the_confirmation, resumes_at_a_paused_source,
+            steady_expiry, no_right_to_pause, difference, difference_in_a_busy_key, lost_hold])
