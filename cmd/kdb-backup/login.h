@@ -1,4 +1,4 @@
-// Turns flags into the way to a Redis or a proxy.
+// Turns flags into connection settings for a Redis or a proxy.
 #pragma once
 
 #include <chrono>

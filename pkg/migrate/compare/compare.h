@@ -41,9 +41,9 @@ struct Options {
   std::vector<std::string> offset_keys;
 
   std::function<void(std::chrono::milliseconds)> sleep;
-  // Is called often, with numbers of keys.
+  // The comparison calls this often, with numbers of keys.
   std::function<void(uint64_t done, uint64_t total)> progress = [](uint64_t, uint64_t) {};
-  // Is called as often. An error ends the comparison.
+  // The comparison calls this for each page of keys. An error ends the comparison.
   std::function<absl::Status()> interruption = [] { return absl::OkStatus(); };
   // Gets each finding once it is certain, with a subject such as `database 0, key "a"`.
   std::function<void(const std::string& subject, const Finding&)> report;

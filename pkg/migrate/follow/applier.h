@@ -23,7 +23,7 @@ class Applier {
   // Counts the writes that expiry cannot have caused.
   uint64_t client_writes() const { return client_writes_; }
   InexactKeys& inexact_keys() { return inexact_keys_; }
-  // It has what follows the last step. No step may come after another caller has read from it.
+  // Returns the reader, positioned after the last batch. Do not call Step after reading from it.
   StreamReader& reader(size_t source) { return readers_[source]; }
 
  private:

@@ -10,7 +10,7 @@ namespace kdb::migrate::follow {
 
 struct Result {
   Ending ending = Ending::kStopped;
-  std::string error;  // the cause, and on a second line the way on
+  std::string error;  // the cause, and advice on a second line
 };
 
 // Returns when all of its workers have ended. It stops `runtime`.

@@ -25,7 +25,7 @@ const std::vector<std::string>& MarkKeys();
 struct Position {
   std::string history = "-";  // the replication id
   int64_t offset = 0;
-  int64_t database = 0;  // that is selected there
+  int64_t database = 0;  // selected at that offset
 
   friend bool operator==(const Position&, const Position&) = default;
 };

@@ -1,4 +1,4 @@
-// A connection to a source or to the proxy that comes back after it broke.
+// A connection to a source or to the proxy that reconnects after an error.
 #pragma once
 
 #include <initializer_list>
@@ -37,7 +37,7 @@ class Peer {
   absl::StatusOr<Answer> NextAsItIs();
   // A temporary error reply becomes UNAVAILABLE. Other error replies are returned.
   absl::StatusOr<Answer> NextOrError();
-  // Those become FAILED_PRECONDITION here. `command` is for the message.
+  // Other error replies become FAILED_PRECONDITION here. `command` is for the message.
   absl::StatusOr<Answer> Next(std::string_view command);
   absl::StatusOr<Answer> CallOrError(Words words);
   absl::StatusOr<Answer> Call(Words words);

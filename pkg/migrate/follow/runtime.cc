@@ -10,7 +10,7 @@ namespace kdb::migrate::follow {
 
 absl::Status Retry(Runtime& runtime, absl::FunctionRef<absl::Status()> attempt) {
   constexpr Millis kFirstDelay(20), kLongestDelay(500);
-  // An attempt that outlasts all timeouts was at work, so its error is a new one.
+  // An attempt that outlasts all timeouts made progress, so the patience starts again.
   constexpr Millis kLongAttempt(90'000);
   constexpr int kMaxFreshStarts = 10;
   absl::Status status = attempt();

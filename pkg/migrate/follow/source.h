@@ -18,7 +18,7 @@ struct SourceState {
   bool sends_relative_times = false;  // before Redis 7.0
   std::string history;
   int64_t offset = 0;
-  // After a fail-over, it shares the former history up to and with this offset.
+  // After a fail-over, it shares the former history up to and including this offset.
   std::string former_history;
   int64_t former_end = 0;
   int64_t backlog_start = 0;           // it can send what follows this offset
@@ -32,7 +32,7 @@ struct SourceState {
 absl::StatusOr<SourceState> Inspect(Peer& source);
 // Returns the primary of the server at `address`, which may be that server.
 absl::StatusOr<SourceState> PrimaryOf(const std::string& address, const Access& access);
-// Fails if they are of a Redis Cluster, and some slot is moving or belongs to none of them.
+// Fails if they belong to a Redis Cluster, and some slot is moving or belongs to none of them.
 absl::Status RequireAllSlots(const std::vector<SourceState>& primaries);
 // Searches these servers and their relatives for a primary that has reached `newest`, and can send
 // what follows `oldest`. UNAVAILABLE: one may still turn up. DATA_LOSS: there is none.

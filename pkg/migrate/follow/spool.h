@@ -36,7 +36,7 @@ class Spool {
   std::deque<std::unique_ptr<File>> files_ ABSL_GUARDED_BY(mutex_);
 };
 
-// Adds the way on to an error of a scratch file.
+// Adds advice to an error of a scratch file.
 absl::Status ScratchError(const absl::Status& cause);
 
 }  // namespace kdb::migrate::follow

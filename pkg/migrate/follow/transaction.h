@@ -16,7 +16,7 @@ namespace kdb::migrate::follow {
 // By lane. A mark is empty if its key does not exist.
 using Marks = std::array<std::optional<Mark>, kLanes>;
 
-// Call the methods in their order, until one fails. Sending and reading are apart, so that
+// Call the methods in their order, until one fails. Sending and reading are separate, so that
 // transactions on several connections overlap. Not thread-safe.
 class Transaction {
  public:
