@@ -164,7 +164,7 @@ class Comparison {
     counts.target -= std::min<uint64_t>(counts.target, offset_keys_);
     for (const Source* source : readable_) KDB_RETURN_IF_ERROR(ScanSource(*source));
     KDB_RETURN_IF_ERROR(ScanTarget());
-    // A sample meets only some of them.
+    // A sample finds only some offset keys.
     if (offset_keys_ > 0) summary_.notes[notes::kOffsetKey] = offset_keys_;
     KDB_RETURN_IF_ERROR(CompareNamedKeys(options_.also, /*outlines=*/false));
     KDB_RETURN_IF_ERROR(CompareNamedKeys(options_.outlined, /*outlines=*/true));

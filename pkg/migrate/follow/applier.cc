@@ -58,7 +58,7 @@ absl::StatusOr<uint64_t> Applier::ApplyBatch(size_t source) {
     inexact_keys_.Note(args, writes.back().database);
     cost += added;
   }
-  reader.Trim();  // or each source would keep its last large command
+  reader.Trim();  // otherwise each source would keep its last large command
   if (reader.offset() == link.applied() && runtime_.clock().Now() < next_check_) return 0;
   KDB_RETURN_IF_ERROR(Retry(runtime_, [&] {
     sources_[source].MoveTo(link.address());

@@ -23,7 +23,7 @@ constexpr Millis kMeasureInterval(200);
 
 std::string_view AdviceAfter(Ending ending) {
   switch (ending) {
-    case Ending::kDifferent:
+    case Ending::kRejected:
       return "Nothing was switched, and the source goes on. Delete or rewrite any named keys at "
              "the source and run the same command again, or pass --restart.";
     case Ending::kNeedsRestart:

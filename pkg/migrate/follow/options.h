@@ -24,8 +24,8 @@ struct Options {
 // The values are the program's exit codes.
 enum class Ending : uint8_t {
   kSwitched = 0,
-  kStopped = 1,  // the same command may resume
-  kDifferent = 2,
+  kStopped = 1,   // the same command may resume
+  kRejected = 2,  // a check of the switch failed, and a person must decide about another try
   kNeedsRestart = 3,
   kUnconfirmed = 4,  // clients may have moved, and the source may have a later write
 };

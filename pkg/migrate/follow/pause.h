@@ -22,6 +22,7 @@ class Pause {
   // Lifts the limit, and lets the pause outlast a stop. It fails if the runtime has stopped.
   absl::Status Keep();
   absl::Status End();
+  bool reached_limit() const { return reached_limit_; }
 
  private:
   absl::Status Extend(size_t source);
@@ -32,6 +33,7 @@ class Pause {
   const Links& links_;
   const Millis limit_;
   std::atomic<bool> is_kept_ = false;
+  std::atomic<bool> reached_limit_ = false;
   std::vector<Peer> sources_;
   std::vector<std::unique_ptr<Worker>> renewals_;  // one for each paused source
 };

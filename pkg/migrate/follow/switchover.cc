@@ -41,6 +41,8 @@ absl::Status Switchover::Run() {
   if (status.ok()) status = Switch();
   if (status.ok()) return status;
   runtime_.Stop(status);
+  // A Job retries after kStopped, and would pause the source again each time.
+  if (ending_ == Ending::kStopped && pause_.reached_limit()) ending_ = Ending::kRejected;
   // Once clients may have moved, the source should acknowledge as little as possible.
   if (ending_ != Ending::kUnconfirmed && !pause_.End().ok()) {
     runtime_.Say("warning: cannot end the source's pause, which runs out by itself");
@@ -122,7 +124,7 @@ absl::StatusOr<std::vector<SourceState>> Switchover::CompareAndStop() {
     if (absl::Status status =
             verifier_.CompareRunning([this] { return CatchUp().status(); }, doubts == 0);
         !status.ok()) {
-      if (verifier_.found_differences()) ending_ = Ending::kDifferent;
+      if (verifier_.found_differences()) ending_ = Ending::kRejected;
       return status;
     }
     KDB_RETURN_IF_ERROR(RequireNoPromotion());
@@ -153,8 +155,10 @@ absl::Status Switchover::RequireNoPromotion() {
     KDB_RETURN_IF_ERROR(runtime_.Sleep(Millis(0)));
     if (status.ok()) continue;
     // The next run does not know that replica, so a Job must not retry on its own.
-    ending_ = Ending::kDifferent;
-    return absl::AbortedError(MessageOf(status) + "; if your clients use it, pass it as --from");
+    ending_ = Ending::kRejected;
+    return absl::AbortedError(MessageOf(status) +
+                              "; if your clients use it, pass it as --from. Use this source again "
+                              "only if no client wrote to that replica");
   }
   return absl::OkStatus();
 }
@@ -169,7 +173,7 @@ absl::Status Switchover::Switch() {
   holding_.reset();
   KDB_RETURN_IF_ERROR(parts_.hold.Renew());
   KDB_RETURN_IF_ERROR(runtime_.Sleep(Millis(0)));
-  if (verifier_.found_differences()) ending_ = Ending::kDifferent;
+  if (verifier_.found_differences()) ending_ = Ending::kRejected;
   KDB_RETURN_IF_ERROR(compared);
   KDB_RETURN_IF_ERROR(pause_.Keep());
   KDB_RETURN_IF_ERROR(Release(late));

@@ -34,7 +34,7 @@ TEST_F(SwitchoverTest, WaitsForBothWordsAndRenewsThePause) {
 TEST_F(SwitchoverTest, ChangesNothingIfAKeyOutsideTheSampleDiffers) {
   for (int i = 0; i < 600; ++i) source_.Do(fmt::format("SET a{} v", i));
   At("caught up", [&] { target_.data.databases[0]["k"].text = "bad"; });
-  ExpectEnding(Ending::kDifferent, "value: database 0, key \"k\"");
+  ExpectEnding(Ending::kRejected, "value: database 0, key \"k\"");
   EXPECT_EQ(source_.pauses, 0);
   EXPECT_EQ(target_.hold, "86400");
   source_.Do("SET k new");
@@ -64,7 +64,7 @@ TEST_F(SwitchoverTest, DoesNotPauseWithTooManyOpenKeys) {
 TEST_F(SwitchoverTest, FindsALostKeyByTheCounts) {
   for (int i = 0; i < 600; ++i) source_.Do(fmt::format("SET a{} v", i));
   At("paused", [&] { target_.data.databases[0].erase("k"); });
-  ExpectEnding(Ending::kDifferent, "missing: database 0, key \"k\"");
+  ExpectEnding(Ending::kRejected, "missing: database 0, key \"k\"");
 }
 
 TEST_F(SwitchoverTest, ComparesAgainAfterALostReply) {
@@ -167,7 +167,7 @@ TEST_F(SwitchoverTest, DoesNotPauseAfterAReplicaWasPromoted) {
     source_.info.clear();
   });
   runtime_->After(5000, [&] { runtime_->word = "switch"; });
-  ExpectEnding(Ending::kDifferent, "b:1 was promoted");
+  ExpectEnding(Ending::kRejected, "b:1 was promoted");
   EXPECT_THAT(said_, Not(HasSubstr("paused")));
   options_.switches = true;
   ExpectSwitch();
@@ -176,7 +176,7 @@ TEST_F(SwitchoverTest, DoesNotPauseAfterAReplicaWasPromoted) {
 TEST_F(SwitchoverTest, EndsAPauseThatReachesItsLimit) {
   options_.max_pause = std::chrono::seconds(2);
   At("paused", [&] { target_.is_down = true; });
-  ExpectEnding(Ending::kStopped, "raise --max-pause");
+  ExpectEnding(Ending::kRejected, "raise --max-pause");
   EXPECT_EQ(source_.pauses, 0);
   target_.is_down = false;
   ExpectSwitch();
@@ -186,7 +186,7 @@ TEST_F(SwitchoverTest, FindsADifferentResultAfterTheFullComparison) {
   for (int i = 0; i < 600; ++i) source_.Do(fmt::format("SET a{} v", i));
   target_.sort_result = "another order";
   WriteAt("compared", "SORT list ALPHA STORE k");
-  ExpectEnding(Ending::kDifferent, "key \"k\"");
+  ExpectEnding(Ending::kRejected, "key \"k\"");
 }
 
 }  // namespace
