@@ -23,7 +23,7 @@ type release struct{ version, commit string }
 
 var (
 	oldRelease      = release{"0.1.0", "57686c5"}
-	previousRelease = release{"0.7.0", "80f65eba"}
+	previousRelease = release{"0.8.0", "7e96acb7"}
 )
 
 func (r release) tag() string   { return r.version + "-" + r.commit }

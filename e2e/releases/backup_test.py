@@ -11,6 +11,7 @@ from e2e.harness import run
 from e2e.harness.backups import EmptyServers, Tool, fill, keys_of, rest_of, run_all
 from e2e.harness.cluster import Failure, wait_for
 from e2e.harness.two_groups import CheckingClient, expect, two_groups
+from e2e.releases.sharing import check_sharing, fill_databases, write_sharing
 
 HERE = pathlib.Path(__file__).resolve().parent
 
@@ -46,7 +47,7 @@ def add(test):
         tool = Tool(test, test.work / "store", ",".join(p["address"] for p in cluster.processes("meta")))
         with CheckingClient(cluster) as client:
             fill(client, elements=300)
-            expected = {"backup": contents(client)}
+            expected = {"sharing": write_sharing(cluster.ctl_until_done, client), "backup": contents(client)}
         archive = tool.start("archive", "--interval", "1s")
         wait_for("a backup", lambda: tool.objects("backups"), 60)
         with CheckingClient(cluster) as client:
@@ -54,6 +55,7 @@ def add(test):
             fill(client, elements=200)
             cluster.ctl_until_done("shard", "move", "2", "0-511")
             run_all(client, [("MULTI",), ("INCR", "far"), ("INCR", "far"), ("EXEC",), ("EVAL", "redis.call('set', KEYS[1], 1)", 1, "near")])
+            fill_databases(client)
             expire_and_watch(client)
             expected["newest"] = contents(client)
         time.sleep(6)  # for a hash check after the last write, and its verdict
@@ -83,6 +85,8 @@ def restore_all(test):
             with EmptyServers(test, f"{archive.name}-{point}", (1, 1, 1)) as target:
                 tool.run("restore", *target.flags, *choice, "--any-architecture")
                 with target.client() as client:
+                    if "sharing" in expected:
+                        check_sharing(target.ctl, client, expected["sharing"], restored=True)
                     found = contents(client)
             expect(f"{archive.name}, {point}: keys that differ", set(found["keys"].items()) ^ set(expected[point]["keys"].items()), set())
             expect(f"{archive.name}, {point}", found, expected[point])

@@ -22,6 +22,7 @@ from e2e.harness.redis_client import command
 from e2e.harness.rescues import ACCEPT, await_fenced, await_no_leader, check_end, check_owners, rescue_args
 from e2e.harness.two_groups import expect
 from e2e.releases.keep import pack
+from e2e.releases.sharing import check_sharing, write_sharing
 
 HERE = pathlib.Path(__file__).resolve().parent
 META, LENDER, LOST, HOME = 0, 1, 2, 3  # group ids
@@ -118,6 +119,7 @@ def add(test):
         survivor = rescue_a_group(cluster)
         expected = {"report": check_end(cluster, [LOST]), "hold_end": time.time() + HOLD_S}
         with cluster.client() as client:
+            expected["sharing"] = write_sharing(cluster.ctl, client)
             run_all(client, [("CONFIG", "SET", "expiry-hold", HOLD_S), *(("SET", key, "held", "PX", 1) for key in DUE)])
             expected["contents"] = contents(client)
         store = back_up_a_loan(test, cluster)
@@ -175,6 +177,8 @@ def check_cluster(cluster, expected):
         expect("the lent counter", read_counter(client), expected["counter"] + 1)
         check_hold(client, expected["hold_end"])
         check_contents(client, expected, expected["counter"] + 1)
+        if "sharing" in expected:
+            check_sharing(cluster.ctl, client, expected["sharing"])
     status = cluster.ask("status")
     expect("the rescue's report", {name: status["last_rescue"][name] for name in ("groups", "whole_until")},
            {name: expected["report"][name] for name in ("groups", "whole_until")})
@@ -196,6 +200,8 @@ def check_backup(test, name, store, expected):
         with target.client() as client:
             check_hold(client, float("inf"))  # a restore renews it
             check_contents(client, expected, expected["counter"])
+            if "sharing" in expected:
+                check_sharing(target.ctl, client, expected["sharing"], restored=True)
 
 
 def open_cluster(test, archive):

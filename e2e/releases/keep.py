@@ -11,7 +11,8 @@ import time
 
 from e2e.harness.cluster import Cluster, wait_for
 from e2e.releases.contents import JOURNAL_KEYS, filler, flushed, journal_block, unflushed
-from e2e.releases.stored import read_collections, read_stored, write, write_collections
+from e2e.releases.sharing import write_sharing
+from e2e.releases.stored import connect, read_collections, read_stored, write, write_collections
 
 HERE = pathlib.Path(__file__).resolve().parent
 MOST_BYTES = 300_000  # of an archive: they stay in the repository for good
@@ -63,13 +64,15 @@ def keep(build: pathlib.Path, archive: pathlib.Path) -> None:
         with cluster:
             write(cluster.port, flushed(int(time.time() * 1000)))
             write_collections(cluster.port, "flushed")
+            with connect(cluster.port) as client:
+                sharing = write_sharing(cluster.ctl_until_done, client)
             cluster.stop()
             cluster.start()
             kept = {kind: leave_one(cluster, gid) for kind, gid in KINDS.items()}
             write_collections(cluster.port, "unflushed")
             write(cluster.port, [*filler(JOURNAL_KEYS), *unflushed(), journal_block()])
             wait_for("the look-up journal", lambda: any((cluster.dir / kept["kv"]).glob("lookups/*")), 10)
-            expected = describe(cluster)
+            expected = {**describe(cluster), "sharing": sharing}
             cluster.demo.send_signal(signal.SIGSTOP)  # else it would start them again
             cluster.kill(kept.values())
             time.sleep(1)

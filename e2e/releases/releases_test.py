@@ -10,7 +10,8 @@ import tarfile
 from e2e.harness import instrumented, play_all, run
 from e2e.harness.cluster import SHARED_DISK, SMALL_SEGMENTS, Failure, die_with_parent, free_ports, http, wait_for
 from e2e.harness.redis_client import Client
-from e2e.releases.stored import HALVES, check_stored, compare, slots_by_group
+from e2e.releases.sharing import check_sharing
+from e2e.releases.stored import HALVES, check_stored, compare, connect, slots_by_group
 
 HERE = pathlib.Path(__file__).resolve().parent
 GROUPS = {"meta": 0, "kv": 1}
@@ -67,8 +68,11 @@ class Servers:
             raise Failure(f"the servers in {self.dir} did not end cleanly: {codes}")
 
     def ctl(self, *args):
-        """Repeats kdbctl until a leader answers. Returns what it printed, as JSON."""
-        argv = [self.build / "bin" / "kdbctl", "--meta", self.addresses["meta"], "-o", "json", *args]
+        return json.loads(self.output("-o", "json", *args))
+
+    def output(self, *args):
+        """Repeats kdbctl until a leader answers."""
+        argv = [self.build / "bin" / "kdbctl", "--meta", self.addresses["meta"], *args]
         last = None
 
         def done():
@@ -80,7 +84,7 @@ class Servers:
             wait_for("an answer", done, 30, step=0.1)
         except Failure as e:
             raise Failure(f"kdbctl {' '.join(args)}: {e}, but {last.stderr.strip()}") from None
-        return json.loads(last.stdout)
+        return last.stdout
 
 
 def tell_address(servers, kind, member):
@@ -108,6 +112,9 @@ def check_data(servers, expected, sample=False):
     # The server may still be applying its log, which has the filler keys.
     wait_for("the kv server is ready", lambda: http(servers.admins["kv"], "/readyz")[0] == 200, 60, step=0.1)
     check_stored(servers.redis_port, expected, sample=sample)
+    if "sharing" in expected:
+        with connect(servers.redis_port) as client:
+            check_sharing(servers.output, client, expected["sharing"])
     if "cannot read the look-up journal" in (servers.dir / "kv.log").read_text(errors="replace"):
         raise Failure(f"the look-up journal was not read, see {servers.dir / 'kv.log'}")
 

@@ -1,0 +1,80 @@
+"""Checks that every name of an earlier release still exists: python3 -m e2e.releases.names SOURCE_DIR PROGRAM_DIR
+
+With --add it adds the names of that tree and its programs to names.txt instead.
+"""
+
+import argparse
+import pathlib
+import re
+import subprocess
+import sys
+from collections.abc import Iterator
+from typing import Any
+
+import yaml
+
+RELEASED = pathlib.Path(__file__).with_name("names.txt")
+PROGRAMS = ("kdb-kv", "kdb-meta", "kdb-proxy", "kdb-operator", "kdbctl", "kdb-backup")
+# The kind of a name, the files that define such names, and a pattern for the definition.
+DEFINITIONS = (("metric", "docs/metrics.md", r"^\| `(kdb_\w+)"),
+               ("alert", "charts/eraftkdb-operator/files/alerts.yaml", r"- alert: (\w+)"),
+               ("make", "Makefile", r"^([a-z0-9-]+):.*## "))
+
+
+def command_line(programs: pathlib.Path, words: list[str]) -> Iterator[str]:
+    """Yields the command, its flags and its subcommands, as --help lists them."""
+    text = subprocess.run([programs / words[0], *words[1:], "--help"], stdin=subprocess.DEVNULL, capture_output=True, text=True,
+                          check=False).stdout
+    if words[1:] and not re.search(rf"(?i)usage:\s.*{re.escape(' '.join(words[1:]))}\b", text):
+        return  # the last word began a line of prose
+    command = " ".join(words)
+    yield command
+    for spellings in re.findall(r"(?m)^ {1,6}((?:--?[a-z][\w-]*,? ?)+)", text):
+        yield from (f"{command} {flag}" for flag in re.findall(r"[\w-]+", spellings))
+    for word in set(re.findall(r"(?m)^  ([a-z][a-z-]*)(?:  |$)", text)) - set(words):
+        yield from command_line(programs, [*words, word])
+
+
+def paths(prefix: str, values: Any) -> Iterator[str]:
+    for name, value in values.items() if isinstance(values, dict) else ():
+        yield prefix + name
+        yield from paths(f"{prefix}{name}.", value)
+
+
+def fields(schema: dict[str, Any]) -> dict[str, Any]:
+    return {name: fields(field) for name, field in schema.get("items", schema).get("properties", {}).items()}
+
+
+def names(root: pathlib.Path, programs: pathlib.Path) -> Iterator[str]:
+    for program in PROGRAMS:
+        yield from command_line(programs, [program])
+    for kind, source, pattern in DEFINITIONS:
+        yield from (f"{kind} {name}" for name in re.findall(pattern, (root / source).read_text(), re.MULTILINE))
+    for path in root.glob("proto/*.proto"):
+        for service, body in re.findall(r"(?ms)^service (\w+) \{(.*?)^\}", path.read_text()):
+            yield from (f"rpc {service}.{call}" for call in re.findall(r"(?m)^ +rpc (\w+)", body))
+    for path in root.glob("charts/*/values.yaml"):
+        yield from paths(f"chart {path.parent.name} ", yaml.safe_load(path.read_text()))
+    for path in root.glob("charts/*/values.schema.json"):
+        yield from paths(f"chart {path.parent.name} ", fields(yaml.safe_load(path.read_text())))
+    for path in root.glob("manifests/crd/*.yaml"):
+        resource = yaml.safe_load(path.read_text())["spec"]
+        for version in resource["versions"]:
+            yield from paths(f"{resource['names']['kind']} ", fields(version["schema"]["openAPIV3Schema"]))
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("root", type=pathlib.Path)
+    parser.add_argument("programs", type=pathlib.Path)
+    parser.add_argument("--add", action="store_true")
+    args = parser.parse_args()
+    released, present = set(RELEASED.read_text().splitlines()), set(names(args.root, args.programs))
+    if args.add:
+        RELEASED.write_text("".join(f"{name}\n" for name in sorted(released | present)))
+    elif missing := sorted(released - present):
+        sys.exit("\n  ".join(["users rely on these released names, which no longer exist:", *missing]))
+
+
+if __name__ == "__main__":
+    main()
