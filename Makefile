@@ -23,34 +23,15 @@ VERSION := $(shell awk '/^project/ {print $$3}' CMakeLists.txt)
 IMAGE ?= eraftkdb/eraftkdb:$(VERSION)
 
 .PHONY: help version build-deps deps test-deps build package package-test image release kind-up kind-down kube-tools manifests test lint
-.PHONY: core-test-deps client-test-deps test-clients test-all image-programs image-test archive archive-test
+.PHONY: quick-test-deps core-test-deps client-test-deps test-full test-quarter test-clients test-all image-programs image-test archive archive-test
 .PHONY: sanitize sanitize-changed tsan fuzz sim mutants bench faults chaos upgrade-test demo clean
 
+##@ Get started
 help:  ## list the targets
-	@grep -E '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:[^#]*## /\t/' | expand -t 18
+	@sed -nE 's/^##@ (.*)/\n\1/p; s/^([a-z0-9-]+):[^#]*## /  \1\t/p' $(MAKEFILE_LIST) | expand -t 20 | tail -n +2
 
 version:  ## print the version
 	@echo $(VERSION)
-
-build-deps:  ## install the missing Debian packages that the build and the demo need (root or sudo; DEPS=skip: don't)
-	@if [ "$${DEPS:-}" != skip ]; then scripts/deps.sh scripts/packages.txt; fi
-
-deps: build-deps  ## also those of tests, lint and benchmarks; servers among them are left disabled
-	@if [ "$${DEPS:-}" != skip ]; then scripts/deps.sh scripts/test_packages.txt scripts/dev_packages.txt; fi
-
-core-test-deps: build-deps
-	@if [ "$${DEPS:-}" != skip ]; then scripts/deps.sh scripts/test_packages.txt; fi
-	@if [ "$${DEPS:-}" != skip ] && [[ $$(redis-server --version) != *v=7.0.* ]]; then \
-	  scripts/conda_tool.sh build/tools/redis-7.0 redis-server=7.0 || [ $$? -eq 77 ]; fi
-	@if [ "$${DEPS:-}" != skip ]; then scripts/conda_tool.sh build/tools/redis-7.4 redis-server=7.4 || [ $$? -eq 77 ]; fi
-	@if [ "$${DEPS:-}" != skip ]; then scripts/conda_tool.sh build/tools/redis-8.8 redis-server=8.8 || [ $$? -eq 77 ]; fi
-	@if [ "$${DEPS:-}" != skip ]; then scripts/conda_tool.sh build/tools/valkey-9.1 valkey-server=9.1 || [ $$? -eq 77 ]; fi
-
-client-test-deps: core-test-deps
-	@if [ "$${DEPS:-}" != skip ]; then scripts/deps.sh scripts/client_packages.txt; fi
-	@if [ "$${DEPS:-}" != skip ]; then scripts/conda_tool.sh build/tools/seaweedfs seaweedfs=4.18 || [ $$? -eq 77 ]; fi
-
-test-deps: deps client-test-deps  ## everything: also pip, npm, Maven, Sidekiq, PHP, and with micromamba newer Redis, Valkey and SeaweedFS
 
 # What a preset's build directory takes its name from: build/release, build/asan, ...
 define build_preset
@@ -62,21 +43,90 @@ endef
 build: build-deps  ## release binaries in build/release/bin
 	$(call build_preset,release)
 
-test: core-test-deps build  ## unit tests, the simulation, chaos, and the process tests that need only Python and Redis
-	@$(CTEST) --test-dir build/release -j $(TEST_JOBS) -LE clients
+demo: build-deps  ## a cluster on this machine and a first session (CHECK=1: compare and stop; DEMO_GROUPS=3: two spare groups)
+ifeq ($(PGO),1)
+	@$(MAKE) --no-print-directory pgo
+else
+	$(call build_preset,release,demo_binaries)
+endif
+	@$(SHIPPED)/bin/kdbctl demo --dir $(DEMO_DIR) --port $(DEMO_PORT) --groups $(DEMO_GROUPS) \
+	  --script cmd/kdbctl/demo.transcript $(if $(CHECK),--check)
+
+.PHONY: docs
+docs: build/docs/venv/installed build/docs/npm/installed  ## the manual as a site, by MkDocs from PyPI: build/docs/site/index.html
+	@PYTHONDONTWRITEBYTECODE=1 build/docs/venv/bin/mkdocs build
+
+build/docs/venv/installed: scripts/docs_requirements.txt
+	@if [ "$${DEPS:-}" != skip ] && ! python3 -c 'import ensurepip' 2>/dev/null; then scripts/deps.sh <(echo python3-venv); fi
+	@python3 -m venv --clear $(@D)
+	@$(@D)/bin/pip install --quiet --disable-pip-version-check --no-compile --no-deps --only-binary=:all: --requirement $<
+	@touch $@
+
+build/docs/npm/installed: scripts/docs_scripts.txt
+	@if [ "$${DEPS:-}" != skip ] && ! command -v npm >/dev/null; then scripts/deps.sh <(echo npm); fi
+	@npm install --prefix $(@D) --no-save --ignore-scripts --no-audit --no-fund --loglevel=error $$(grep -v '^#' $<)
+	@touch $@
+
+clean:  ## remove build output
+	rm -rf build
+
+##@ Install dependencies
+build-deps:  ## install the missing Debian packages that the build and the demo need (root or sudo; DEPS=skip: don't)
+	@if [ "$${DEPS:-}" != skip ]; then scripts/deps.sh scripts/packages.txt; fi
+
+deps: build-deps  ## also those of tests, lint and benchmarks; servers among them are left disabled
+	@if [ "$${DEPS:-}" != skip ]; then scripts/deps.sh scripts/{test,full_test,dev}_packages.txt; fi
+
+quick-test-deps: build-deps
+	@if [ "$${DEPS:-}" != skip ]; then scripts/deps.sh scripts/test_packages.txt; fi
+	@if [ "$${DEPS:-}" != skip ] && [[ $$(redis-server --version) != *v=7.0.* ]]; then \
+	  scripts/conda_tool.sh build/tools/redis-7.0 redis-server=7.0 || [ $$? -eq 77 ]; fi
+	@if [ "$${DEPS:-}" != skip ]; then scripts/conda_tool.sh build/tools/redis-7.4 redis-server=7.4 || [ $$? -eq 77 ]; fi
+	@if [ "$${DEPS:-}" != skip ]; then scripts/conda_tool.sh build/tools/redis-8.8 redis-server=8.8 || [ $$? -eq 77 ]; fi
+	@if [ "$${DEPS:-}" != skip ]; then scripts/conda_tool.sh build/tools/valkey-9.1 valkey-server=9.1 || [ $$? -eq 77 ]; fi
+
+core-test-deps: quick-test-deps
+	@if [ "$${DEPS:-}" != skip ]; then scripts/deps.sh scripts/full_test_packages.txt; fi
+
+client-test-deps: core-test-deps
+	@if [ "$${DEPS:-}" != skip ]; then scripts/deps.sh scripts/client_packages.txt; fi
+	@if [ "$${DEPS:-}" != skip ]; then scripts/conda_tool.sh build/tools/seaweedfs seaweedfs=4.18 || [ $$? -eq 77 ]; fi
+
+test-deps: deps client-test-deps  ## everything: also pip, npm, Maven, Sidekiq, PHP, and with micromamba newer Redis, Valkey and SeaweedFS
+
+# Runs the tests that the options of ctest select, and then says why any were skipped.
+define run_tests
+	@$(CTEST) --test-dir build/release -j $(TEST_JOBS) $(1)
+	@scripts/skipped.py build/release/Testing/Temporary/LastTest.log
+endef
+
+##@ Test
+test: quick-test-deps  ## about ten minutes: unit tests, a sample of the simulation, and a process test for each main promise
+	$(call build_preset,release,quick_programs)
+	$(call run_tests,-L 'unit|quick')
+
+test-full: core-test-deps build  ## also the whole simulation, chaos, and all process tests that need only Python, Go and Redis
+	$(call run_tests,-LE clients)
+
+QUARTER ?= $(shell echo $$((0x$$(git rev-parse HEAD | cut -c 1) % 4 + 1)))
+EVERY_FOURTH = $(QUARTER),,4
+test-quarter: core-test-deps build  ## a quarter of the tests that only test-full has; the commit chooses it, or QUARTER=1 to 4
+	@echo "to run these tests again: make test-quarter QUARTER=$(QUARTER)"
+	$(call run_tests,-LE 'unit|quick|clients' -I $(EVERY_FOURTH))
 
 test-clients: client-test-deps  ## client libraries and frameworks in Python, Go, Java, Node, PHP and Ruby, and backups to S3
 	$(call build_preset,release,binaries)
-	@$(CTEST) --test-dir build/release -j $(TEST_JOBS) -L clients
+	$(call run_tests,-L clients)
 
-test-all: client-test-deps build  ## both
-	@$(CTEST) --test-dir build/release -j $(TEST_JOBS)
+test-all: client-test-deps build  ## test-full and test-clients
+	$(call run_tests)
 
 .PHONY: unit
 unit: build-deps  ## the unit tests alone; PKG=proxy: one package's, compiled so that the next edit takes seconds
 	@if [ "$${DEPS:-}" != skip ]; then scripts/deps.sh <(echo redis-server); fi
 	@scripts/unit.sh $(JOBS) "$(PKG)"
 
+##@ Package and release
 # With PGO=1, the package, the archive, the image and the demo get the programs of `make pgo`.
 SHIPPED = build/$(if $(filter 1,$(PGO)),pgo,release)
 .PHONY: pgo shipped-programs
@@ -124,10 +174,16 @@ release: export PATH := $(PATH):$(CURDIR)/build/tools
 release: package archive image  ## all files of a release in build/dist (needs Docker and helm); IMAGE=NAME:VERSION: the image that they name
 	@scripts/release.sh $(SHIPPED) $(VERSION) $(IMAGE) build/dist
 
+##@ Kubernetes
 kind-up:  ## Kubernetes in Docker, by kind: 4 nodes that have the image; KIND_IMAGE=IMAGE of the nodes (kind's own)
 	@scripts/kind.sh up $(IMAGE)
 
-kind-down:  ## delete it
+.PHONY: e2e
+e2e:  ## cases on the Kubernetes cluster of make kind-up: build/e2e/report.md; CASE="install leader": these only
+	@cd e2e/kube && KDB_KIND_CLUSTER=$${KIND_CLUSTER:-eraftkdb} CASE="$(CASE)" CGO_ENABLED=0 \
+	  go test -mod=readonly -count=1 -timeout 0 -v -run '^TestCases$$' .
+
+kind-down:  ## delete that cluster
 	@scripts/kind.sh down
 
 kube-tools:  ## kind, kubectl and helm in build/tools, if you do not have them (needs Go 1.24); TOOLS=helm4: Helm 4 (Go 1.26)
@@ -137,12 +193,13 @@ kube-tools:  ## kind, kubectl and helm in build/tools, if you do not have them (
 manifests:  ## after a change of the version, manifests/crd or the operator's chart: update the charts and manifests
 	@scripts/manifests.py
 
+##@ Check a change
 lint: deps  ## clang-format, clang-tidy, shellcheck, pyflakes, layering; SINCE=REVISION: a fast form, of what changed after it
 	$(call build_preset,lint,generated tidy_scope)
 	@SINCE=$(SINCE) scripts/lint.sh build/lint $(JOBS)
 
 # The defaults, 256 MiB of freed memory and 30 frames for each allocation, make the simulation take 50 % longer.
-sanitize: export ASAN_OPTIONS ?= quarantine_size_mb=32:malloc_context_size=6
+sanitize sanitize-changed: export ASAN_OPTIONS ?= quarantine_size_mb=32:malloc_context_size=6
 LSAN := print_suppressions=0 suppressions=$(CURDIR)/cmake/lsan.supp
 sanitize: test-deps  ## all tests under ASan and UBSan
 	$(call build_preset,asan)
@@ -151,13 +208,13 @@ sanitize: test-deps  ## all tests under ASan and UBSan
 # There TSan ignores what libraries do that are not instrumented, else it reports what gRPC and RocksDB do among
 # themselves. It then misses what the standard library's compiled part does with our strings: all other tests run without.
 LIBRARY_TESTS := ^(ctl|member|meta|operator_tasks|proxy|rocks|rpc|server|testing_rocks)\.
-tsan: deps  ## unit and simulation tests under TSan
+tsan: deps  ## unit and simulation tests, and the process tests of blocking, limits and order, under TSan
 	$(call build_preset,tsan)
 	@$(CTEST) --test-dir build/tsan -j $(JOBS) -L 'unit|sim' -E '$(LIBRARY_TESTS)'
 	@TSAN_OPTIONS='ignore_noninstrumented_modules=1 suppressions=$(CURDIR)/cmake/tsan.supp' \
-	  $(CTEST) --test-dir build/tsan -j $(JOBS) -R '$(LIBRARY_TESTS)'
+	  $(CTEST) --test-dir build/tsan -j $(JOBS) -R '$(LIBRARY_TESTS)|^process\.(blocking|limits|order)$$'
 
-sanitize-changed: deps  ## unit tests of the packages that changed after SINCE (HEAD), under ASan and TSan; limits: SANITIZE_PACKAGES, SANITIZE_SECONDS
+sanitize-changed: deps  ## unit tests of the packages that changed after SINCE (HEAD), under ASan, UBSan and TSan; limits: SANITIZE_PACKAGES, SANITIZE_SECONDS
 	@scripts/sanitize_changed.py $(or $(SINCE),HEAD) -j $(JOBS) --packages $(SANITIZE_PACKAGES) --seconds $(SANITIZE_SECONDS) \
 	  --lsan-options '$(LSAN)' --library-tests '$(LIBRARY_TESTS)'
 
@@ -165,6 +222,7 @@ fuzz: deps  ## every fuzz target for FUZZ_SECONDS (60) seconds each; KEEP=1 keep
 	$(call build_preset,fuzz)
 	@KEEP=$(KEEP) scripts/fuzz.sh build/fuzz $(FUZZ_SECONDS) $(JOBS) pkg/testing/fuzz/corpus
 
+##@ Long runs
 SIM := build/release/bin/kdb-sim run --known pkg/testing/sim/seeds.txt --keep $(if $(FIRST),--first $(FIRST))
 sim: build-deps  ## SEEDS (2000) fresh seeds of the simulation after all that ever failed, then 50 on RocksDB, 200 with a rescue, and SEEDS of the operator; FIRST=n repeats a run
 	$(call build_preset,release,kdb-sim operator_simulation_test)
@@ -198,30 +256,3 @@ upgrade-test:  ## a rolling upgrade under load from the programs in OLD=dir to N
 	$(call build_preset,release,kdb-draw)
 	@cd e2e/chaos && CGO_ENABLED=0 go build -mod=readonly -o $(CURDIR)/build/kdb-chaos .
 	@build/kdb-chaos run --dir build/upgrade --upgrade-from "$(OLD)" $(if $(NEW),--binaries "$(NEW)") $(if $(SEED),--seed $(SEED))
-
-.PHONY: e2e
-e2e:  ## cases on the Kubernetes cluster of make kind-up: build/e2e/report.md; CASE="install leader": these only
-	@cd e2e/kube && KDB_KIND_CLUSTER=$${KIND_CLUSTER:-eraftkdb} CASE="$(CASE)" CGO_ENABLED=0 \
-	  go test -mod=readonly -count=1 -timeout 0 -v -run '^TestCases$$' .
-
-demo: build-deps  ## a cluster on this machine and a first session (CHECK=1: compare and stop; DEMO_GROUPS=3: two spare groups)
-ifeq ($(PGO),1)
-	@$(MAKE) --no-print-directory pgo
-else
-	$(call build_preset,release,demo_binaries)
-endif
-	@$(SHIPPED)/bin/kdbctl demo --dir $(DEMO_DIR) --port $(DEMO_PORT) --groups $(DEMO_GROUPS) \
-	  --script cmd/kdbctl/demo.transcript $(if $(CHECK),--check)
-
-.PHONY: docs
-docs: build/docs/venv/installed  ## the manual as a site, by MkDocs from PyPI: build/docs/site/index.html
-	@PYTHONDONTWRITEBYTECODE=1 build/docs/venv/bin/mkdocs build
-
-build/docs/venv/installed: scripts/docs_requirements.txt
-	@if [ "$${DEPS:-}" != skip ] && ! python3 -c 'import ensurepip' 2>/dev/null; then scripts/deps.sh <(echo python3-venv); fi
-	@python3 -m venv --clear $(@D)
-	@$(@D)/bin/pip install --quiet --disable-pip-version-check --no-compile --no-deps --only-binary=:all: --requirement $<
-	@touch $@
-
-clean:  ## remove build output
-	rm -rf build

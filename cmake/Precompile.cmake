@@ -27,7 +27,7 @@ set(links_test GTest::gmock)
 # Optimizing GoogleTest's macros takes far longer than running them. The code under test is still optimized.
 set(options_test $<$<CONFIG:Release>:-O0>)
 
-# Instrumented code takes long to optimize. So `make sanitize` and `make tsan` optimize only the packages in which tests spend their
+# Instrumented code takes long to optimize. So builds with a sanitizer optimize only the packages in which tests spend their
 # time. All others use the tests' headers, which are precompiled without optimization.
 set(KDB_OPTIMIZED "" CACHE STRING "The packages that get -O1 in a build with -O0")
 if(KDB_OPTIMIZED)

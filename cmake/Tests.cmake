@@ -1,5 +1,4 @@
 # Decides how long tests may take, and which of them ctest runs at once.
-include(GoogleTest)
 
 # The system's Python has the packaged redis-py and PyYAML. It is also faster than one that pyenv has compiled.
 if(NOT Python3_EXECUTABLE AND EXISTS /usr/bin/python3)
@@ -7,8 +6,7 @@ if(NOT Python3_EXECUTABLE AND EXISTS /usr/bin/python3)
 endif()
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
-# How long a test may take that has a process of its own. The sweeps over every byte of a log are about a hundred
-# times slower when instrumented.
+# The time limit of scripts and of the fuzzers' replays.
 set(KDB_TEST_SECONDS 600)
 # By how much process tests and simulations may take longer; e2e/harness/instrumented.py reads it.
 set(KDB_SLOWDOWN 1)
@@ -19,10 +17,9 @@ endif()
 if(KDB_SANITIZE MATCHES thread)
   set(KDB_SLOWDOWN 15)
 endif()
-set(KDB_TEST_LIMIT "" CACHE STRING "Seconds after which a unit test is stopped, for `make sanitize-changed`")
-if(KDB_TEST_LIMIT)
-  set(KDB_TEST_SECONDS ${KDB_TEST_LIMIT})
-endif()
+
+# `make test` runs the tests with the label unit or quick, and builds only this target.
+add_custom_target(quick_programs)
 
 # Process tests mostly wait, so they run beside those that compute. Each takes one lane, or all lanes if it must run without others.
 cmake_host_system_information(RESULT cores QUERY NUMBER_OF_LOGICAL_CORES)
@@ -40,7 +37,8 @@ file(CONFIGURE OUTPUT ${CTEST_RESOURCE_SPEC_FILE}
 # tests wait. The priority is low, but not idle: on a busy machine it would then never end.
 function(kdb_add_background_test name label)
   add_test(NAME ${name} COMMAND nice -n 5 ${ARGN} WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-  set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT 1500)
+  math(EXPR seconds "1500 * ${KDB_SLOWDOWN}")
+  set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT ${seconds})
   if(label STREQUAL sim)
     # These are long, so they start before the unit tests. Each seed also has a limit of CPU time.
     set_tests_properties(${name} PROPERTIES TIMEOUT 10800 COST 2)
@@ -48,12 +46,10 @@ function(kdb_add_background_test name label)
 endfunction()
 
 # kdb_add_tests(NAME LABEL source...): runs the GoogleTest program NAME_test, in one shard for every ten sources. Loading the libraries
-# takes longer than most tests. Under a sanitizer each test has a process of its own, so that a report names it.
+# takes longer than most tests.
 function(kdb_add_tests name label)
-  if(KDB_SANITIZE)
-    gtest_discover_tests(${name}_test WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR} DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 120
-                         TEST_PREFIX ${name}. PROPERTIES LABELS ${label} TIMEOUT ${KDB_TEST_SECONDS})
-    return()
+  if(label STREQUAL unit)
+    add_dependencies(quick_programs ${name}_test)
   endif()
   list(LENGTH ARGN sources)
   math(EXPR shards "(${sources} + 9) / 10")

@@ -15,6 +15,7 @@ jobs:
       fail-fast: false
       matrix:
         targets:
+          - test-full TEST_SEED=
           - sim
           - mutants
           - sanitize TEST_SEED=

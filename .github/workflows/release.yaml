@@ -1,4 +1,4 @@
-# Publishes the release of a tag vX.Y.Z. docs/development.md lists the settings that the repository needs.
+# Publishes the release of a tag vX.Y.Z. CONTRIBUTING.md lists the settings that the repository needs.
 name: Release
 
 on:

@@ -26,7 +26,7 @@ jobs:
         with:
           persist-credentials: false
       - run: .github/in-debian make demo CHECK=1 KDB_WERROR=OFF
-      - run: .github/in-debian make test KDB_WERROR=OFF
+      - run: .github/in-debian make test-full KDB_WERROR=OFF
 
   docker:
     strategy:

@@ -1,6 +1,6 @@
 # kdb-backup import --follow, from real Redis and Valkey servers.
 process_test(follow_replay replay_test PARALLEL 30)
-process_test(follow_kills_short kills_test PARALLEL 15 --sources redis-7.4)
+process_test(follow_kills_short kills_test QUICK PARALLEL 15 --sources redis-7.4)
 process_test(follow_page page_test PARALLEL 5)
 
 process_test(follow_kills kills_test CLIENTS PARALLEL 40 --sources redis-8 valkey-9 redis-cluster)

@@ -3,6 +3,7 @@ add_executable(kdb-sim main.cc)
 target_link_libraries(kdb-sim PRIVATE kdb_sim_runner CLI11::CLI11)
 kdb_use_allocator(kdb-sim)
 kdb_compile_unoptimized(kdb-sim network)
+add_dependencies(quick_programs kdb-sim)
 
 # A seed takes over ten times as long under a sanitizer, so those builds run a share of them. TSan needs few, because a simulation
 # has one thread besides those of RocksDB. They leave out the seeds that once failed, too.
@@ -17,10 +18,20 @@ endif()
 
 # The seeds are fixed, so that the same code gives the same result; `make sim` draws new ones. Each test uses all cores, so they
 # run one after another. They do not reserve the cores, or ctest would start them only after all process tests.
-function(sim_test name first seeds)
+function(add_seeds name divisor first seeds)
   math(EXPR seeds "(${seeds} + ${divisor} - 1) / ${divisor}")
   kdb_add_background_test(sim.${name} sim $<TARGET_FILE:kdb-sim> run --first ${first} --seeds ${seeds} ${ARGN})
   set_tests_properties(sim.${name} PROPERTIES RESOURCE_LOCK simulation)
+endfunction()
+
+# `make test` runs the first tenth of each test's seeds, without those that once failed.
+function(sim_test name first seeds)
+  cmake_parse_arguments(ARG "" --known "" ${ARGN})
+  add_seeds(${name} ${divisor} ${first} ${seeds} ${ARGN})
+  if(NOT KDB_SANITIZE)
+    add_seeds(${name}Sample 10 ${first} ${seeds} ${ARG_UNPARSED_ARGUMENTS})
+    set_property(TEST sim.${name}Sample APPEND PROPERTY LABELS quick)
+  endif()
 endfunction()
 
 sim_test(Seeds 1 300 ${known})
