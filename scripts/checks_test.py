@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Tests of the scripts that check a change: tidy.py, sanitize_changed.py and .ci/affects. Each test has a small repository."""
+"""Tests of the scripts that check a change: tidy.py, sanitize_changed.py, skipped.py and .ci/affects. Each test has a small repository."""
 
 import contextlib
 import json
@@ -12,6 +12,7 @@ import tempfile
 import unittest
 
 import sanitize_changed
+import skipped
 import tidy_unit
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
@@ -114,13 +115,39 @@ class SanitizeTest(Repository):
         self.commit()
         self.assertEqual([package.name for package in sanitize_changed.changed_packages("HEAD~1")], ["changed"])
 
-    def test_a_slow_test_is_no_failure_and_hides_none(self):
-        slow = " 1/20 Test  #7: p.Slow ......***Timeout  20.01 sec\n"
-        aborted = " 2/20 Test  #8: p.Bad .......Subprocess aborted***Exception:   0.10 sec\n"
-        self.assertEqual(sanitize_changed.judge(8, slow), (False, ["p.Slow"]))
-        self.assertEqual(sanitize_changed.judge(8, slow + aborted), (True, ["p.Slow"]))
-        self.assertEqual(sanitize_changed.judge(None, aborted), (True, []))
-        self.assertEqual(sanitize_changed.judge(8, "No tests were found!!!\n"), (True, []))
+    def test_the_end_of_the_time_is_no_failure_and_hides_none(self):
+        passed = " 1/3 Test  #7: p.1_of_3 ......   Passed  20.01 sec\n"
+        aborted = " 2/3 Test  #8: p.2_of_3 .......Subprocess aborted***Exception:   0.10 sec\n"
+        self.assertFalse(sanitize_changed.found_fault(None, passed))
+        self.assertTrue(sanitize_changed.found_fault(8, passed + aborted))
+        self.assertTrue(sanitize_changed.found_fault(None, aborted))
+        self.assertTrue(sanitize_changed.found_fault(8, "No tests were found!!!\n"))
+
+    def test_only_packages_with_threads_get_tsan(self):
+        for name, text, presets in (("pure", "int a;", ["fuzz"]), ("shared", "int a ABSL_GUARDED_BY(mutex_);", ["fuzz", "tsan"])):
+            self.write(f"pkg/{name}/part/a.h", text)
+            self.assertEqual(sanitize_changed.presets(sanitize_changed.Package(name, pathlib.Path("pkg", name))), presets)
+
+
+class SkippedTest(unittest.TestCase):
+    def test_skipped_cases_of_each_runner_come_by_reason(self):
+        log = """1/3 Test: exec.1_of_2
+[ RUN      ] A.Passes
+[       OK ] A.Passes (0 ms)
+[ RUN      ] A.Compares
+a_test.cc:7: Skipped
+Redis 7.4 is missing
+[  SKIPPED ] A.Compares (0 ms)
+[  SKIPPED ] 1 test, listed below:
+[  SKIPPED ] A.Compares
+2/3 Test: process.follow
+  "verdict": "skipped: Redis 7.4 is missing",
+3/3 Test: scripts.checks_test
+test_one (__main__.TidyTest.test_one) ... skipped 'needs clang-tidy'
+test_two (__main__.TidyTest.test_two) ... skipped 'needs clang-tidy'
+"""
+        self.assertEqual(skipped.report(log), ["skipped 2 in exec, process.follow: Redis 7.4 is missing",
+                                               "skipped 2 in scripts.checks_test: needs clang-tidy"])
 
 
 class AffectsTest(Repository):
@@ -132,8 +159,8 @@ class AffectsTest(Repository):
 
     def test_each_kind_of_file(self):
         self.commit()
-        for name, stages in {"docs/a.md": "lint", "pkg/kv/a_test.cc": "lint", "operator/a.cc": "kubernetes lint",
-                             "pkg/testing/a.h": "fuzz lint", "cmake/packaging/postinst": "package lint",
+        for name, stages in {"docs/a.md": "fuzz lint", "pkg/kv/a_test.cc": "fuzz lint", "operator/a.cc": "fuzz kubernetes lint",
+                             "pkg/testing/a.h": "fuzz lint", "cmake/packaging/postinst": "package fuzz lint",
                              "pkg/kv/a.cc": "package fuzz kubernetes lint", "unknown": "package fuzz kubernetes lint"}.items():
             self.write(name, "text")
             self.commit()
@@ -153,4 +180,4 @@ class AffectsTest(Repository):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)  # skipped.py reads the reasons

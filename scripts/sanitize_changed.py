@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""Runs the unit tests of the packages that changed under ASan and under TSan; `make sanitize-changed` calls it.
+"""Runs the unit tests of the packages that changed under ASan, UBSan and TSan; `make sanitize-changed` calls it.
 
-The package with the most changed lines comes first. Whatever a limit leaves out is named, and is no failure:
-`make sanitize` and `make tsan` run all tests.
+The package with the most changed lines comes first, and always finishes under ASan. Whatever a limit leaves out is named,
+and is no failure: `make sanitize` and `make tsan` run all tests.
 """
 
 import argparse
@@ -16,11 +16,11 @@ import subprocess
 import sys
 import time
 
-# They turn warnings off: without optimisation, GCC reports missing returns after calls that never return.
-PRESETS = ("asan-quick", "tsan-quick")
+SANITIZERS = {"fuzz": "ASan and UBSan", "tsan": "TSan"}  # by preset
 PACKAGE = re.compile(r"^kdb_package\((\w+)([^)]*)\)", re.MULTILINE)
 RENAMED = re.compile(r"\{[^{}]* => ([^{}]*)\}")  # git writes pkg/{old => new}/file
-NOT_PASSED = re.compile(r"^ *\d+/\d+ Test +#\d+: (\S+).*\*\*\*(Timeout|Skipped|Not Run \(Disabled\)|)", re.MULTILINE)
+FAILED = re.compile(r"^ *\d+/\d+ Test +#\d+: .*\*\*\*(?!Skipped)", re.MULTILINE)
+THREADS = re.compile(r"std::j?thread|std::atomic|ABSL_GUARDED_BY")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -71,17 +71,21 @@ def run(command: list[str], end: float | None, environment: dict[str, str]) -> t
         return None, process.communicate()[0]
 
 
-def judge(code: int | None, output: str) -> tuple[bool, list[str]]:
-    """Returns whether a run of ctest found something, and the tests that it stopped as too slow."""
-    results = NOT_PASSED.findall(output)
-    slow = [name for name, result in results if result == "Timeout"]
-    return any(not result for _, result in results) or bool(code and not slow), slow
+def found_fault(code: int | None, output: str) -> bool:
+    """Judges a run of ctest, which may have been stopped."""
+    return bool(code or FAILED.search(output))
+
+
+def presets(package: Package) -> list[str]:
+    """The fuzzers' build has ASan and UBSan, so CI compiles the instrumented libraries only once."""
+    sources = (path for path in package.folder.rglob("*") if path.suffix in (".cc", ".h"))
+    return ["fuzz", "tsan"] if any(THREADS.search(path.read_text()) for path in sources) else ["fuzz"]
 
 
 def check(package: Package, preset: str, args: argparse.Namespace, end: float | None) -> tuple[bool, str]:
     """Builds and runs the tests of a package. Returns whether they failed, and a summary."""
     build = pathlib.Path("build", preset)
-    if preset == "tsan-quick" and re.match(args.library_tests, f"{package.name}."):
+    if preset == "tsan" and re.match(args.library_tests, f"{package.name}."):
         # TSan does not see the locks of gRPC and RocksDB, so some runs report races that are none.
         return False, "left to make tsan: its tests use threads of gRPC or RocksDB"
     steps = [] if (build / "build.ninja").exists() else [["cmake", "--preset", preset]]
@@ -93,13 +97,9 @@ def check(package: Package, preset: str, args: argparse.Namespace, end: float | 
             return True, f"the build failed\n{output}"
     code, output = run(["ctest", "--test-dir", str(build / package.folder), "-j", args.j, "-R", rf"^{package.name}\.",
                         "--output-on-failure", "--no-tests=error"], end, {"LSAN_OPTIONS": args.lsan_options})
-    failed, slow = judge(code, output)
-    if failed:
-        return True, "failed\n" + re.sub(r"(?m)^( +Start +\d+: .*|.* Passed +[\d.]+ sec)\n", "", output)
-    summary = f"{len(re.findall(r' Passed +[0-9.]+ sec', output))} tests passed"
-    if slow:
-        summary += f"; left out as too slow: {' '.join(slow)}"
-    return False, summary + ("; the rest is left out: the time is over" if code is None else "")
+    if found_fault(code, output):
+        return True, f"failed\n{output}"
+    return False, "stopped without a finding: the time is over" if code is None else "passed"
 
 
 def main() -> int:
@@ -121,11 +121,11 @@ def main() -> int:
         if 0 < args.packages <= index or (end and time.monotonic() >= end):
             left.append(package.name)
             continue
-        for preset in PRESETS:
+        for preset in presets(package):
             start = time.monotonic()
-            failed, summary = check(package, preset, args, end)
+            failed, summary = check(package, preset, args, None if (index, preset) == (0, "fuzz") else end)
             failures += failed
-            print(f"sanitize: {package.name}, {preset}, {time.monotonic() - start:.0f} s: {summary}", flush=True)
+            print(f"sanitize: {package.name}, {SANITIZERS[preset]}, {time.monotonic() - start:.0f} s: {summary}", flush=True)
     if left:
         print(f"sanitize: left out by the limits: {' '.join(left)}")
     return 1 if failures else 0
