@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_split.h"
 #include "pkg/base/status.h"
 #include "pkg/migrate/follow/spool.h"
@@ -22,6 +23,17 @@ constexpr Millis kReceiveWait(50);
 constexpr std::chrono::seconds kMaxSilence(60);
 constexpr size_t kMaxLineBytes = 64 << 10;
 constexpr std::string_view kEndMarkPrefix = "$EOF:";
+
+// A mark stores the history as one word, and the offset must have room to grow.
+absl::Status CheckStreamStart(const Position& start, const std::string& address) {
+  const bool is_word =
+      !start.history.empty() && std::ranges::all_of(start.history, absl::ascii_isgraph);
+  if (is_word && start.offset >= 0 && start.offset <= INT64_MAX / 2) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      fmt::format("source {}: PSYNC returned an invalid replication ID or offset ({}, {}); import "
+                  "an RDB file instead",
+                  address, QuoteKey(start.history), start.offset));
+}
 
 }  // namespace
 
@@ -44,7 +56,7 @@ absl::StatusOr<std::unique_ptr<Psync>> Psync::Open(Runtime& runtime, Peer source
   if (!absl::IsPermissionDenied(status)) return status;
   return absl::PermissionDeniedError(fmt::format(
       "source {}: PSYNC was refused: {}; its user needs +psync +replconf. If the service has no "
-      "PSYNC, import an RDB file, or see \"Coming from Redis\" in the manual",
+      "PSYNC, import an RDB file, or see \"Migrate from Redis\" in the manual",
       source.address(), MessageOf(status)));
 }
 
@@ -57,12 +69,12 @@ absl::Status Psync::Request(const std::optional<Position>& position) {
   if (position && words[0] == "+CONTINUE") {
     start_ = *position;
     if (words.size() > 1) start_.history = words[1];
-    return absl::OkStatus();
+    return CheckStreamStart(start_, address_);
   }
   const std::optional<int64_t> offset = resp::ParseInteger(words.back());
   if (words[0] == "+FULLRESYNC" && words.size() == 3 && offset) {
     start_ = {words[1], *offset, 0};
-    if (!position) return absl::OkStatus();
+    if (!position) return CheckStreamStart(start_, address_);
     return absl::DataLossError(fmt::format(
         "source {}: its backlog no longer has the writes after offset {}; raise repl-backlog-size",
         address_, position->offset));
@@ -106,8 +118,9 @@ absl::Status Psync::ReceiveSnapshot(File& file,
       head.starts_with(kEndMarkPrefix) ? head.substr(kEndMarkPrefix.size()) : "";
   const int64_t total = resp::ParseInteger(head.substr(1)).value_or(0);
   if (head[0] != '$' || (end_mark.empty() && total <= 0)) {
-    return absl::FailedPreconditionError(fmt::format(
-        "source {}: it sent {} instead of a snapshot; see its log", address_, QuoteKey(head)));
+    return absl::FailedPreconditionError(
+        fmt::format("source {}: the server sent {} instead of a snapshot; see its log", address_,
+                    QuoteKey(head)));
   }
   for (uint64_t written = 0;;) {
     const size_t end = end_mark.empty() ? total - written : received_.find(end_mark);

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <set>
 #include <string_view>
@@ -31,8 +32,9 @@ void ReadReplicasAndCalls(const Answer& info, SourceState& state) {
       const std::string_view name = line.substr(kCalls.size(), line.find(':') - kCalls.size());
       const redis::Command* row = redis::FindByFullName(name);
       const bool writes = row == nullptr ? name == "migrate" : (row->flags & redis::kWrite) != 0;
-      state.write_calls = state.write_calls.value_or(0) +
-                          (writes ? compare::CountIn(line, ":calls=").value_or(0) : 0);
+      const int64_t before = state.write_calls.value_or(0);
+      const int64_t calls = writes ? compare::CountIn(line, ":calls=").value_or(0) : 0;
+      state.write_calls = before + std::min(calls, INT64_MAX - before);
     } else if (const size_t at = line.find(kHost); at != line.npos && line.starts_with("slave")) {
       line.remove_prefix(at + kHost.size());
       const int64_t port = compare::CountIn(line, ",port=").value_or(0);  // 0 for an import
@@ -67,12 +69,12 @@ absl::StatusOr<SourceState> Inspect(Peer& source) {
   KDB_ASSIGN_OR_RETURN(const Answer info, source.Call({"INFO", "all"}));
   const auto text = [&](std::string_view name) { return compare::InfoField(info, name); };
   const auto number = [&](std::string_view name) {
-    return resp::ParseInteger(text(name)).value_or(0);
+    return std::max<int64_t>(resp::ParseInteger(text(name)).value_or(0), -1);  // -1: none
   };
   if (!text("eraftkdb_version").empty()) {
     return absl::FailedPreconditionError(
-        fmt::format("source {}: it is an ERaftKDB, which has no PSYNC; perhaps it and the target "
-                    "are the same server. Give --from the Redis",
+        fmt::format("source {}: the server is an ERaftKDB, which has no PSYNC; perhaps the source "
+                    "and the target are the same server. Pass the Redis as --from",
                     source.address()));
   }
   SourceState state;
@@ -101,8 +103,9 @@ absl::StatusOr<SourceState> PrimaryOf(const std::string& address, const Access& 
     if (state.relatives.empty()) break;
     peer.MoveTo(state.relatives[0]);
   }
-  return absl::FailedPreconditionError(
-      fmt::format("source {}: it is no primary, and names none; give --from the primary", address));
+  return absl::FailedPreconditionError(fmt::format(
+      "source {}: the server is not a primary, and names none; pass the primary as --from",
+      address));
 }
 
 absl::Status RequireAllSlots(const std::vector<SourceState>& primaries) {
@@ -119,7 +122,7 @@ absl::Status RequireAllSlots(const std::vector<SourceState>& primaries) {
         return absl::FailedPreconditionError(
             fmt::format("source {}: a resharding is under way; let it finish", primary.address));
       }
-      slots += *last - *first + 1;
+      if (*first <= *last && *last < kClusterSlots) slots += *last - *first + 1;
     }
   }
   if (slots == kClusterSlots) return absl::OkStatus();
@@ -145,12 +148,12 @@ absl::StatusOr<SourceState> FindSuccessor(std::vector<std::string> addresses, co
     if (!state->HasReached(newest)) {
       if (!state->is_primary || state->former_history != newest.history) continue;
       return absl::DataLossError(fmt::format(
-          "source {}: a fail-over or a restart may have lost writes that the import already has",
+          "source {}: a failover or a restart may have lost writes that the import already has",
           state->address));
     }
     if (!state->is_primary) {
-      hope.Update(
-          absl::UnavailableError(fmt::format("source {}: it is a replica", state->address)));
+      hope.Update(absl::UnavailableError(
+          fmt::format("source {}: the server is a replica", state->address)));
       continue;
     }
     if (state->backlog_start <= oldest) return state;
@@ -161,8 +164,8 @@ absl::StatusOr<SourceState> FindSuccessor(std::vector<std::string> addresses, co
   }
   KDB_RETURN_IF_ERROR(hope);
   return absl::DataLossError(
-      fmt::format("source {}: it does not know the history that the target has; it is another "
-                  "server, was restarted, or has dropped its backlog",
+      fmt::format("source {}: the server does not know the history that the target has; it is "
+                  "another server, was restarted, or has dropped its backlog",
                   addresses[0]));
 }
 
