@@ -27,14 +27,19 @@ std::string Sha256Hex(std::string_view bytes) {
   return fmt::format("{:02x}", fmt::join(digest, ""));
 }
 
-// Parses a name that is N decimal numbers, with one character between each two.
+// Parses a name that is N decimal numbers, with `separators` between them. Other spellings are
+// refused, because objects are fetched by the names that their numbers give.
 template <typename Number, size_t N>
-std::optional<std::array<Number, N>> NumbersOf(std::string_view name) {
+std::optional<std::array<Number, N>> NumbersOf(std::string_view name,
+                                               std::string_view separators = "") {
   std::array<Number, N> numbers{};
   for (size_t i = 0; i < N; ++i) {
     const auto [rest, error] = std::from_chars(name.begin(), name.end(), numbers[i]);
     if (error != std::errc() || (rest == name.end()) != (i + 1 == N)) return std::nullopt;
-    if (i + 1 < N) name = {rest + 1, name.end()};
+    if (std::string_view(name.begin(), rest) != std::to_string(numbers[i])) return std::nullopt;
+    if (i + 1 == N) break;
+    if (*rest != separators[i]) return std::nullopt;
+    name = {rest + 1, name.end()};
   }
   return numbers;
 }
@@ -45,9 +50,10 @@ std::string TimelineSuffix(uint64_t timeline) {
 }
 
 template <typename Number>
-std::optional<std::array<Number, 4>> NumbersAndTimelineOf(const std::string& name) {
-  const auto numbers = NumbersOf<Number, 4>(name);
-  if (!numbers) return NumbersOf<Number, 4>(name + "-0");
+std::optional<std::array<Number, 4>> NumbersAndTimelineOf(const std::string& name,
+                                                          std::string_view separators) {
+  const auto numbers = NumbersOf<Number, 4>(name, separators);
+  if (!numbers) return NumbersOf<Number, 4>(name + "-0", separators);
   return (*numbers)[3] > 0 ? numbers : std::nullopt;
 }
 
@@ -148,7 +154,8 @@ absl::StatusOr<std::string> Repository::ReadPiece(const backuppb::Piece& piece) 
   const std::string path = Path(NameOf(piece));
   KDB_ASSIGN_OR_RETURN(std::string content, Fetch(NameOf(piece)));
   if (Sha256Hex(content) == piece.sha256()) return content;
-  return absl::DataLossError(fmt::format("{} is damaged: its SHA-256 is not its name", path));
+  return absl::DataLossError(
+      fmt::format("{} is damaged: its SHA-256 does not match its name", path));
 }
 
 absl::Status Repository::List(std::string_view folder, store::Store::Visitor visit,
@@ -183,7 +190,7 @@ absl::StatusOr<std::vector<std::string>> Repository::ListBackups() {
 absl::StatusOr<std::map<uint64_t, std::vector<LogSpan>>> Repository::ListLog() {
   std::map<uint64_t, std::vector<LogSpan>> logs;
   KDB_RETURN_IF_ERROR(List("log", [&](const store::Object& object) {
-    if (const auto n = NumbersAndTimelineOf<uint64_t>(object.name)) {
+    if (const auto n = NumbersAndTimelineOf<uint64_t>(object.name, "/--")) {
       logs[(*n)[0]].push_back(LogSpanOf(*n, object));
     }
     return absl::OkStatus();
@@ -198,7 +205,7 @@ absl::StatusOr<std::map<uint64_t, std::vector<LogSpan>>> Repository::ListLog() {
 absl::Status Repository::ListLogAt(uint64_t gid, uint64_t timeline, uint64_t digits, uint64_t step,
                                    std::vector<LogSpan>& spans) {
   auto take = [&](const store::Object& object) {
-    const auto n = NumbersAndTimelineOf<uint64_t>(fmt::format("{}/{}", gid, object.name));
+    const auto n = NumbersAndTimelineOf<uint64_t>(fmt::format("{}/{}", gid, object.name), "/--");
     if (n && (*n)[3] == timeline && (digits == 0 || (*n)[1] / step == digits))
       spans.push_back(LogSpanOf(*n, object));
     return absl::OkStatus();
@@ -258,7 +265,7 @@ absl::StatusOr<std::vector<MarkSpan>> Repository::ListMarksIn(std::string_view f
                                                               int64_t since_ms) {
   std::vector<MarkSpan> spans;
   auto take = [&](const store::Object& object) {
-    if (const auto n = NumbersAndTimelineOf<int64_t>(object.name)) {
+    if (const auto n = NumbersAndTimelineOf<int64_t>(object.name, "---")) {
       spans.push_back({(*n)[0], (*n)[1], (*n)[2], folder == kStaleMarksFolder,
                        folder == kUntimedMarksFolder, static_cast<uint64_t>((*n)[3])});
     }
