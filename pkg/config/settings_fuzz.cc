@@ -1,9 +1,6 @@
 // Any file of settings, and any flags over it: either it is refused with a reason, or every setting
 // is in its range. The input: flags, each ended by a newline, a zero byte, the file. Bytes that are
 // no text stand for words.
-#include <sys/mman.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <array>
 #include <chrono>
@@ -14,7 +11,12 @@
 #include <vector>
 
 #include "pkg/base/check.h"
+#include "pkg/base/host_port.h"
+#include "pkg/base/size_text.h"
 #include "pkg/config/settings.h"
+#include "pkg/config/values.h"
+#include "pkg/testing/fuzz/input.h"
+#include "pkg/testing/fuzz/unnamed_file.h"
 
 namespace kdb::config {
 namespace {
@@ -77,20 +79,6 @@ std::string Expand(std::string_view in) {
   return text;
 }
 
-// A file without a place in a directory.
-class MemoryFile {
- public:
-  explicit MemoryFile(std::string_view content) : fd_(memfd_create("settings", 0)) {
-    KDB_CHECK(fd_ >= 0);
-    KDB_CHECK(write(fd_, content.data(), content.size()) == static_cast<ssize_t>(content.size()));
-  }
-  ~MemoryFile() { close(fd_); }
-  std::string path() const { return "/proc/self/fd/" + std::to_string(fd_); }
-
- private:
-  const int fd_;
-};
-
 std::vector<std::string> Lines(std::string_view text) {
   std::vector<std::string> lines;
   while (!text.empty()) {
@@ -122,7 +110,7 @@ void Parse(std::string_view flags, std::string_view file) {
   settings.AddBytes("bytes", &bytes, "", 1 << 10, 1 << 30);
   settings.AddDuration("duration", &duration, "", milliseconds(10), milliseconds(10'000));
 
-  const MemoryFile config(file);
+  const testing::UnnamedFile config(file);
   std::vector<std::string> args = {"test", "--config", config.path()};
   for (std::string& flag : Lines(flags)) {
     if (!Asks(flag)) args.push_back(std::move(flag));
@@ -137,6 +125,25 @@ void Parse(std::string_view flags, std::string_view file) {
   KDB_CHECK(duration >= milliseconds(10) && duration <= milliseconds(10'000));
 }
 
+// Each value can be written in a plain form that means the same.
+void ParseValue(std::string_view text) {
+  using testing::Accepted;
+  if (const auto bytes = ParseSize(text); Accepted(bytes)) {
+    KDB_CHECK(ParseSize(std::to_string(*bytes)) == bytes);
+  }
+  if (const auto duration = ParseDuration(text); Accepted(duration)) {
+    KDB_CHECK(ParseDuration(fmt::format("{}ms", duration->count())) == duration);
+  }
+  if (const auto percent = ParsePercent(text); Accepted(percent)) {
+    KDB_CHECK(ParsePercent(fmt::format("{}%", *percent)) == percent);
+  }
+  if (Accepted(CheckPeerAddress(text))) {
+    const HostPort address = ParseAddress(text).value();
+    const std::string host = text.starts_with('[') ? "[" + address.host + "]" : address.host;
+    KDB_CHECK(host + ":" + address.port == text);
+  }
+}
+
 }  // namespace
 }  // namespace kdb::config
 
@@ -145,5 +152,6 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const size_t flags = std::min(in.find('\0'), size);
   kdb::config::Parse(kdb::config::Expand(in.substr(0, flags)),
                      kdb::config::Expand(in.substr(std::min(flags + 1, size))));
+  kdb::config::ParseValue(in);
   return 0;
 }

@@ -16,8 +16,11 @@
 #include "pkg/redis/command.h"
 #include "pkg/redis/dump_payload.h"
 #include "pkg/redis/field_times.h"
+#include "pkg/redis/function_payload.h"
 #include "pkg/redis/parse.h"
 #include "pkg/redis/parse_bits.h"
+#include "pkg/redis/scores.h"
+#include "pkg/redis/stream_id.h"
 #include "pkg/resp/reply_reader.h"
 #include "pkg/resp/reply_writer.h"
 
@@ -136,6 +139,10 @@ void ParseOptions(std::string_view command, const Args& args) {
 void ParseNumbers(std::string_view text) {
   const auto integer = ParseInteger(text);
   KDB_CHECK(!integer || std::to_string(*integer) == text, "two texts of one integer");
+  if (const auto score = ParseScore(text)) KDB_CHECK(ParseScore(FormatScore(*score)) == score);
+  if (const auto id = ParseStreamBound(text); Accepts(id)) {
+    KDB_CHECK(ParseStreamId(id->ToString()) == id);
+  }
   const auto number = ParseLongDouble(text);
   if (!number || !std::isfinite(*number)) return;
   const std::string stored = FormatLongDouble(*number);
@@ -148,6 +155,10 @@ void Restore(std::string_view data) {
   std::string payload(data);
   AppendLittle(payload, uint16_t{10});
   AppendLittle(payload, Crc64(payload));
+  if (const auto libraries = DecodeFunctionDump(payload, kMaxValueBytes); Accepts(libraries)) {
+    const Args codes(libraries->begin(), libraries->end());
+    KDB_CHECK(DecodeFunctionDump(EncodeFunctionDump(codes), kMaxValueBytes) == libraries);
+  }
   const auto value = DecodeDump(payload, kMaxValueBytes);
   if (!Accepts(value)) return;
   KDB_CHECK(value->size() <= kMaxValueBytes);

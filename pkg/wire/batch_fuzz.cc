@@ -9,6 +9,7 @@
 #include "pkg/base/coding.h"
 #include "pkg/base/crc32c.h"
 #include "pkg/wire/batch.h"
+#include "pkg/wire/import.h"
 #include "pkg/wire/loan.h"
 
 namespace {
@@ -59,6 +60,18 @@ void FuzzLoanMessages(std::string_view in) {
   FuzzLoanMessage<kdb::wire::Outcome>(checked);
 }
 
+void FuzzImport(std::string_view in) {
+  if (const auto op = kdb::wire::DecodeImport(in); op.ok()) {
+    KDB_CHECK(kdb::wire::EncodeImport(*op) == in, "a second encoding of an import");
+  }
+  const auto changes = kdb::wire::DecodeChanges(in);
+  if (!changes.ok()) return;
+  kdb::wire::ChangesBuilder builder;
+  for (const auto& change : *changes) builder.Add(change);
+  const std::string encoded = builder.Finish();
+  KDB_CHECK(kdb::wire::DecodeChanges(encoded) == changes);
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
@@ -66,5 +79,6 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   FuzzBatch(in);
   FuzzReply(in);
   FuzzLoanMessages(in);
+  FuzzImport(in);
   return 0;
 }
