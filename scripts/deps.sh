@@ -3,7 +3,7 @@
 set -euo pipefail
 
 if ! command -v dpkg-query >/dev/null || ! command -v apt-get >/dev/null; then
-  echo "deps: this system has no apt: use Docker (docs/docker.md), or install what $* names and run make with DEPS=skip" >&2
+  echo "deps: this system has no apt: use Docker (docs/linux.md), or install what $* names and run make with DEPS=skip" >&2
   exit 1
 fi
 

@@ -86,7 +86,7 @@ await 60 redis-cli -e get greeting
 expect hello redis-cli get greeting
 for server in kdb-proxy kdb-kv; do stop "$server"; done
 
-# TLS, as docs/tls.md sets it up.
+# TLS, as docs/linux.md sets it up.
 kdbctl certs issue /root/certs
 mkdir /etc/eraftkdb/tls
 cp -r /root/certs/{meta,kv,proxy,clients} /etc/eraftkdb/tls

@@ -1,4 +1,4 @@
-"""Runs the programs of docs/first-application.md through a relay that loses replies, and takes their lock away once."""
+"""Runs the programs of docs/clients.md through a relay that loses replies, and takes their lock away once."""
 
 import collections
 import concurrent.futures
@@ -16,7 +16,7 @@ from e2e.harness.cluster import Cluster, Failure
 from e2e.harness.redis_client import Client, command
 from e2e.harness.two_groups import expect
 
-PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/first-application.md"
+PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/clients.md"
 STEPS = {b"ENQUEUE", b"LLEN", b"BLMOVE", b"LINDEX", b"LOCK", b"SAVE", b"LREM", b"DELEX"}
 FAULTS = ["timeout", "unknown", "disconnect"]  # the first calls of each step get these, in turn
 # A repeated lock keeps its token. The save of b with token 2 is refused, because a rival has saved with token 3.
@@ -83,7 +83,7 @@ class Connection(socketserver.StreamRequestHandler):
 def save_files(folder):
     """Each file of the page is a code block below a heading with its name."""
     folder.mkdir()
-    for name, code in re.findall(r"^## (app\.\w+)\n\n```\w+\n(.*?)^```", PAGE.read_text(), re.MULTILINE | re.DOTALL):
+    for name, code in re.findall(r"^### (app\.\w+)\n\n```\w+\n(.*?)^```", PAGE.read_text(), re.MULTILINE | re.DOTALL):
         (folder / name).write_text(code)
     for name in ("go.mod", "go.sum"):
         shutil.copy(go_program.MODULE / name, folder)

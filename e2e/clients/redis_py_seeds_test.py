@@ -1,4 +1,4 @@
-"""redis-py in cluster mode survives the loss of its proxy, with the setting that docs/clients.md names."""
+"""redis-py in cluster mode survives the loss of its proxy, with the setting that docs/commands.md names."""
 
 import importlib
 

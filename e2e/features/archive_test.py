@@ -12,13 +12,13 @@ from e2e.harness.cluster import wait_for
 from e2e.harness.secure_cluster import SecureCluster
 from e2e.harness.two_groups import CheckingClient, expect
 
-MANUAL = pathlib.Path(__file__).resolve().parents[2] / "docs/backup.md"
+PAGES = [pathlib.Path(__file__).resolve().parents[2] / "docs" / name for name in ("backup.md", "disaster-recovery.md")]
 
 
 def manual(verb, **replacements):
-    """Returns the arguments of the page's first example of that verb, with our values for its options."""
-    text = MANUAL.read_text().replace("\\\n", "")
-    words = shlex.split(re.search(rf"^(?:\$ )?kdb-backup ({verb}\b.*)$", text, re.MULTILINE)[1], comments=True)
+    """Returns the arguments of the pages' first example of that verb, with our values for its options."""
+    text = "".join(page.read_text() for page in PAGES).replace("\\\n", "")
+    words = shlex.split(re.search(rf"^kdb-backup ({verb}\b.*)$", text, re.MULTILINE)[1], comments=True)
     values = {f"--{name}": iter(value) if isinstance(value, list) else iter([value]) for name, value in replacements.items()}
     return [next(values[before]) if before in values else word for before, word in zip([None, *words], words)]
 

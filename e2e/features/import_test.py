@@ -77,8 +77,8 @@ def compare(ours, theirs):
 
 
 def manual_commands(redis_port, proxy_port):
-    """Returns the lines of the page's first example, with our addresses."""
-    block = (ROOT / "docs/coming-from-redis.md").read_text().split("```")[1]
+    """Returns the lines of the guide's snapshot import, with our addresses."""
+    block = (ROOT / "docs/migrate.md").read_text().split("## Import a snapshot")[1].split("```")[1].removeprefix("sh")
     block = block.replace("-h my-redis -p 6379", f"-h 127.0.0.1 -p {redis_port}")
     return [line.split() for line in block.replace("my-proxy:6379", f"127.0.0.1:{proxy_port}").strip().splitlines()]
 

@@ -1,4 +1,4 @@
-"""Mutual TLS is switched on under load as docs/tls.md says, and then the CA is rotated. With --off it is switched off again."""
+"""Mutual TLS is switched on under load as docs/security.md says, and then the CA is rotated. With --off it is switched off again."""
 
 import pathlib
 import shutil

@@ -1,4 +1,4 @@
-"""Takes the three steps of docs/coming-from-redis.md under writes, with the page's command and words. Prints a transcript."""
+"""Takes the steps of docs/migrate.md under writes, with the page's command and words. Prints a transcript."""
 
 import pathlib
 import re
@@ -7,15 +7,15 @@ from e2e.follow.application import Application
 from e2e.follow.stage import run_scenes
 from e2e.follow.tool import SWITCHED
 
-PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/coming-from-redis.md"
+PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/migrate.md"
 
 
 def three_steps(stage):
-    steps = PAGE.read_text().split("## Move a running Redis")[1].split("\n#")[0]
+    steps = PAGE.read_text().split("## Live migration on Linux")[1].split("\n#")[0]
     source = stage.source()
     source.repeat(15_000, "'set', 'user:' .. n, string.rep('v', 60)")
     application = Application(stage, source)
-    line = steps.split("```")[1].strip().replace("my-redis:6379", f"127.0.0.1:{source.port}").replace("my-proxy:6379", stage.to)
+    line = steps.split("```")[1].removeprefix("sh").strip().replace("my-redis:6379", f"127.0.0.1:{source.port}").replace("my-proxy:6379", stage.to)
     caught_up, may_move, switched = re.findall("prints `(.+?)`", steps)
     switch, done = re.findall("type `(.+?)`", steps)
 

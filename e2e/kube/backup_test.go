@@ -16,13 +16,18 @@ const (
 	markPause = 2 * time.Second
 
 	oneReplica = "meta.replicas=1,shards.replicas=1,proxy.replicas=1"
+
+	disasterPage   = "disaster-recovery.md"
+	backupSection  = "Turn on backups on Kubernetes"
+	restoreSection = "Restore on Kubernetes"
 )
 
-// backUpAndRestore follows docs/kubernetes-backup.md. Only the endpoint, the schedule, the time limits and the Services differ.
+// backUpAndRestore follows docs/backup.md and docs/disaster-recovery.md.
+// Only the endpoint, the schedule, the time limits and the Services differ.
 // Also, `my` is restored with three groups, and the clusters beside it have one replica.
 func backUpAndRestore(e *env) {
 	const chart = " charts/eraftkdb --set proxy.service.type=NodePort"
-	r := e.read("kubernetes-backup.md", "https://s3.example.com", e.startS3(), "0 2 * * *", "* * * * *",
+	r := e.read("backup.md", "https://s3.example.com", e.startS3(), "0 2 * * *", "* * * * *",
 		"-f backup.yaml -f restore.yaml", "-f backup.yaml -f restore.yaml --set shards.count=3",
 		"--timeout=1h", "--timeout="+recovery.String(), "my charts/eraftkdb", "my"+chart, " charts/eraftkdb", chart+","+oneReplica)
 	r.variables = []string{"AWS_ACCESS_KEY_ID=" + s3Key, "AWS_SECRET_ACCESS_KEY=" + s3Secret}
@@ -41,10 +46,10 @@ func (r *reader) backUpUnderLoad() {
 	e := r.e
 	servers := e.serverUIDs()
 	t := e.startTraffic()
-	r.follow("Turn backups on", 0)
+	r.follow(backupSection, 0, 1)
 	e.awaitField("cronjob/my-backup", ".status.lastSuccessfulTime")
-	r.follow("Take one now", 0)
-	r.follow("Take one now", 1)
+	r.follow("Take a backup now", 0)
+	r.follow("Take a backup now", 1)
 	id := e.awaitField("kdbbackup/before-upgrade", ".status.backup")
 	e.awaitField("kdb/my", ".status.backup.verified")
 	if out := r.follow("See what can be restored", 0); !strings.Contains(out, id) || !strings.Contains(out, "restorableTo") {
@@ -86,9 +91,8 @@ func (r *reader) restoreLostNamespace() {
 
 	e.namespace += "-new"
 	e.makeNamespace()
-	secret, _, _ := strings.Cut(r.block("Turn backups on", 0), "cat >")
-	r.run(secret)
-	if out := r.follow("Restore a lost cluster", 0); !strings.Contains(out, `"time":`) {
+	r.follow(backupSection, 0)
+	if out := r.open(disasterPage).follow(restoreSection, 0, 1); !strings.Contains(out, `"time":`) {
 		e.Error("the status does not say what was restored")
 	}
 	e.expectKeys("my", keys)
@@ -109,7 +113,7 @@ func (r *reader) undoFlush() {
 	e.expectKeys("my", keySet{})
 	var found []string
 	e.until(recovery, "the archive has the FLUSHALL", func() string {
-		out, err := r.try(r.block("Undo a FLUSHALL", 0))
+		out, err := r.try(r.block("Undo a FLUSHALL on Kubernetes", 0))
 		if found = regexp.MustCompile(`FLUSHALL .* --at (\S+)`).FindStringSubmatch(out); found == nil {
 			return fmt.Sprintf("%q, %v", out, err)
 		}
@@ -117,10 +121,10 @@ func (r *reader) undoFlush() {
 	})
 	e.Log(found[0])
 	r.variables = append(r.variables, "TIME="+found[1])
-	r.follow("Undo a FLUSHALL", 1)
+	r.follow("Undo a FLUSHALL on Kubernetes", 1, 2)
 	e.expectKeys("my", keys)
 	e.fill("my", "after", 5)
-	r.follow("Undo a FLUSHALL", 2)
+	r.open(disasterPage).follow("Restore an earlier time", 0)
 	e.expectKeys("before", keys)
 	r.run("helm uninstall my before")
 }
@@ -132,7 +136,7 @@ func (r *reader) useVolume() {
 	e.awaitReady("small", recovery)
 	e.fill("small", "kept", 50)
 	keys := e.readKeys("small")
-	r.run(strings.Replace(r.block("Take one now", 0), "cluster: my", "cluster: small", 1))
+	r.run(strings.Replace(r.block("Take a backup now", 0), "cluster: my", "cluster: small", 1))
 	id := e.awaitField("kdbbackup/before-upgrade", ".status.backup")
 	e.fill("small", "later", 5)
 	r.run("helm upgrade small charts/eraftkdb --reuse-values --set deletionPolicy=Delete")

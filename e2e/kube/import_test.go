@@ -50,8 +50,9 @@ func importFromRedis(e *env) {
 	e.askRedis("expire", "key:1", "3600")
 	e.awaitReady("my", recovery)
 
-	page := e.read("kubernetes-import.md", "=1h", "="+recovery.String())
-	page.follow("Follow", 0)
+	const section = "Live migration on Kubernetes"
+	page := e.read("migrate.md", "=1h", "="+recovery.String())
+	page.follow(section, 0)
 	if _, err := strconv.Atoi(e.kubectl("get", "kdb", "my", "--output=jsonpath={.status.import.lagBytes}")); err != nil {
 		e.Errorf("the status has no lag: %v", err)
 	}
@@ -67,7 +68,7 @@ func importFromRedis(e *env) {
 		}
 	}
 
-	page.follow("Switch", 0)
+	page.follow(section, 1)
 	e.kubectl("exec", "redis", "--container=writer", "--", "touch", "/tmp/move")
 	e.until(recovery, "the writer has left the source", func() string {
 		if last := e.kubectl("logs", "redis", "--container=writer", "--tail=1"); last != "moved\n" {
@@ -75,7 +76,7 @@ func importFromRedis(e *env) {
 		}
 		return ""
 	})
-	page.follow("Confirm", 0)
+	page.follow(section, 2)
 	e.Log(e.kubectl("logs", "job/my-import"))
 	e.Log(e.kubectl("get", "events", "--field-selector=involvedObject.kind=KDBCluster"))
 

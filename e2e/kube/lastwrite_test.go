@@ -14,7 +14,7 @@ const counterKey = "n"
 // archiveLastWrite stops a cluster in both planned ways while a client counts. After hibernation, a restore has the last
 // acknowledged write. An uninstall stops the servers together with the archive, so the writes after its last mark may be missing.
 func archiveLastWrite(e *env) {
-	r := e.read("kubernetes-backup.md")
+	r := e.read("backup.md")
 	install := func(name, options string) {
 		r.run(fmt.Sprintf("helm install %s charts/eraftkdb --set proxy.service.type=NodePort,%s,%s >/dev/null", name, oneReplica, options))
 		e.awaitReady(name, recovery)

@@ -14,7 +14,7 @@ import (
 // loseMajorityAndRestore deletes two of the second group's three volumes while the first group takes writes. Then it restores
 // the cluster in both ways, and tries what users do with such a release.
 func loseMajorityAndRestore(e *env) {
-	r := e.read("kubernetes-backup.md", "https://s3.example.com", e.startS3(), "--timeout=1h", "--timeout="+recovery.String(),
+	r := e.read("backup.md", "https://s3.example.com", e.startS3(), "--timeout=1h", "--timeout="+recovery.String(),
 		"install my charts/eraftkdb", "install my charts/eraftkdb --set proxy.service.type=NodePort,meta.replicas=1,proxy.replicas=1",
 		"helm install copy", "helm install copy --set proxy.service.type=NodePort,"+oneReplica)
 	r.variables = []string{"AWS_ACCESS_KEY_ID=" + s3Key, "AWS_SECRET_ACCESS_KEY=" + s3Secret}
@@ -23,9 +23,8 @@ func loseMajorityAndRestore(e *env) {
 	e.fill("my", "first", 20)
 	keys := e.readKeys("my")
 	e.awaitReply(e.password(), "OK", "acl", "setuser", "default", "on", ">chosen", "~*", "&*", "+@all")
-	r.follow("Turn backups on", 0)
-	values, _, _ := strings.Cut(r.block("Restore a lost cluster", 0), "helm install")
-	r.run(values)
+	r.follow(backupSection, 0, 1)
+	r.open(disasterPage).follow(restoreSection, 0)
 
 	groups := e.groups()
 	late := workload.TagIn("late", 1, func(slot int) int { return ownerOf(groups, slot) })

@@ -21,26 +21,33 @@ type reader struct {
 // read opens a page. The changes are pairs of old and new text.
 func (e *env) read(name string, changes ...string) *reader {
 	e.Helper()
-	page, err := os.ReadFile(filepath.Join(e.root, "docs", name))
-	if err != nil {
-		e.Fatal(err)
-	}
-	r := &reader{e: e, page: string(page), dir: e.TempDir(), changes: strings.NewReplacer(changes...)}
+	r := &reader{e: e, dir: e.TempDir(), changes: strings.NewReplacer(changes...)}
 	if err := os.Symlink(filepath.Join(e.root, "charts"), filepath.Join(r.dir, "charts")); err != nil {
 		e.Fatal(err)
 	}
-	return r
+	return r.open(name)
 }
 
-// codeBlocks returns those of the section with this heading.
+// open returns a reader of another page, with the same directory, changes and variables.
+func (r *reader) open(name string) *reader {
+	r.e.Helper()
+	page, err := os.ReadFile(filepath.Join(r.e.root, "docs", name))
+	if err != nil {
+		r.e.Fatal(err)
+	}
+	other := *r
+	other.page = string(page)
+	return &other
+}
+
+// codeBlocks returns the shell blocks between this heading and the next heading of any level.
 func codeBlocks(page, heading string) []string {
-	_, section, _ := strings.Cut(page, "\n## "+heading+"\n")
-	section, _, _ = strings.Cut(section, "\n## ")
+	_, section, _ := strings.Cut(page, "## "+heading+"\n")
+	section, _, _ = strings.Cut(section, "\n##")
 	var blocks []string
-	for i, part := range strings.Split(section, "```\n") {
-		if i%2 == 1 {
-			blocks = append(blocks, part)
-		}
+	for _, part := range strings.Split(section, "```sh\n")[1:] {
+		block, _, _ := strings.Cut(part, "```\n")
+		blocks = append(blocks, block)
 	}
 	return blocks
 }
@@ -75,15 +82,19 @@ func (r *reader) run(commands string) string {
 	return out
 }
 
-// follow runs a code block and returns what it prints.
-func (r *reader) follow(heading string, index int) string {
+// follow runs code blocks in one shell, and returns what they print.
+func (r *reader) follow(heading string, indexes ...int) string {
 	r.e.Helper()
-	r.e.Logf("following %q, block %d", heading, index)
-	return r.run(r.block(heading, index))
+	r.e.Logf("following %q, blocks %v", heading, indexes)
+	var commands string
+	for _, index := range indexes {
+		commands += r.block(heading, index)
+	}
+	return r.run(commands)
 }
 
 func TestCodeBlocks(t *testing.T) {
-	const page = "# Title\n\n## One\n\n```\na\nb\n```\n\ntext\n\n```\nc\n```\n\n## Two\n\n```\nd\n```\n"
+	const page = "# Title\n\n## One\n\n```sh\na\nb\n```\n\n```text\noutput\n```\n\n```sh\nc\n```\n\n### Two\n\n```sh\nd\n```\n"
 	for heading, want := range map[string][]string{"One": {"a\nb\n", "c\n"}, "Two": {"d\n"}, "Three": nil} {
 		if got := codeBlocks(page, heading); !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: %q", heading, got)

@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	rescueSection = "On Kubernetes"
+	rescueSection = "Quorum loss on Kubernetes"
 	// How much earlier than the failure the reported time may be.
 	reportedLag = 10 * time.Second
 	rescueLimit = 60 * time.Second
@@ -28,7 +28,7 @@ type night struct {
 func (e *env) beginNight(changes ...string) *night {
 	e.Helper()
 	groups := e.groups()
-	n := &night{reader: e.read("rescue.md", append(changes, "--timeout=1h", "--timeout="+recovery.String())...),
+	n := &night{reader: e.read(disasterPage, append(changes, "--timeout=1h", "--timeout="+recovery.String())...),
 		kept: e.startLedger(groups, 1), lost: e.startLedger(groups, 2)}
 	e.sleep(aftermath)
 	n.failed = time.Now()
@@ -71,12 +71,12 @@ func (n *night) acceptWhileAway(survivor, patch string) {
 	e.run("kubectl", "cordon", pod.Spec.NodeName)
 	e.kubectl("delete", "pod", survivor)
 	n.run(patch)
-	e.awaitMessage("my", "Ready", "CopyAway", "the rescue waits", survivor)
+	e.awaitMessage("my", "Ready", "CopyAway", "recovery waits", survivor)
 	e.sleep(aftermath)
 	if job := e.kubectl("get", "job", "my-rescue", "--ignore-not-found", "--output=name"); job != "" {
 		e.Fatalf("the rescue has started without the accepted copy: %s", e.kdb("my").Trouble())
 	}
-	e.awaitMessage("my", "Stalled", "CopyAway", "the rescue waits")
+	e.awaitMessage("my", "Stalled", "CopyAway", "recovery waits")
 }
 
 // rescue has accept apply the patch, kills the operator, and checks the data against the times that were offered and reported.
@@ -129,11 +129,11 @@ func (n *night) cleanUp(survivor string) {
 // rescueFromLostClaims deletes two of the second group's three claims under load. The backup store lacks all of that load,
 // and the survivor is away when the patch is applied.
 func rescueFromLostClaims(e *env) {
-	r := e.read("kubernetes-backup.md", "https://s3.example.com", e.startS3(), "--timeout=1h", "--timeout="+recovery.String())
+	r := e.read("backup.md", "https://s3.example.com", e.startS3(), "--timeout=1h", "--timeout="+recovery.String())
 	r.variables = []string{"AWS_ACCESS_KEY_ID=" + s3Key, "AWS_SECRET_ACCESS_KEY=" + s3Secret}
 	r.run("helm install my charts/eraftkdb --set shards.count=2,proxy.service.type=NodePort")
 	e.awaitReady("my", recovery)
-	r.follow("Turn backups on", 0)
+	r.follow(backupSection, 0, 1)
 	r.run("helm upgrade my charts/eraftkdb --reuse-values --set backup.archive=false")
 	e.awaitWhole(allPods + 3)
 	n := e.beginNight()

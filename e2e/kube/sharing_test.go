@@ -36,9 +36,8 @@ func shareCluster(e *env) {
 	e.until(recovery, "the cluster has 3 groups", func() string { return e.kdb("my").Unfinished() })
 	e.awaitEvenGroups()
 
-	page := e.read("kubernetes-sharing.md")
-	e.undoBadMove(page)
-	e.limitDatabases(page)
+	e.undoBadMove(e.read("scaling.md"))
+	e.limitDatabases(e.read("quotas.md"))
 	now := e.podUIDs(ofMy)
 	for name, uid := range pods {
 		if now[name] != uid {
@@ -161,7 +160,7 @@ func (e *env) awaitEvenGroups() {
 func (e *env) undoBadMove(page *reader) {
 	heaviest := ownerOf(e.groups(), slotsBetweenDatabases)
 	e.kubectl("exec", "my-meta-0", "--", "kdbctl", "shard", "move", fmt.Sprint(heaviest), fmt.Sprint(2*slotsBetweenDatabases))
-	page.follow("Balancing", 0)
+	page.follow("Balance automatically", 0)
 	e.until(recovery, "an Event explains a move of the balancer", func() string {
 		events := e.kubectl("get", "events", "--field-selector=reason=BalancingSlots")
 		if strings.Contains(events, fmt.Sprint("from group ", heaviest)) {
@@ -195,7 +194,7 @@ func (e *env) limitDatabases(page *reader) {
 		}
 		return fmt.Sprint(err, "; ", size)
 	})
-	page.run(strings.Replace(page.block("Limits", 0), "Evict}", "Evict, confirm: db2-Evict-5Gi}", 1))
+	page.run(strings.Replace(page.block("Set quotas on Kubernetes", 0), "Evict}", "Evict, confirm: db2-Evict-5Gi}", 1))
 	if err := e.fillRandom(queue, tooMany); err != nil {
 		e.Errorf("database 7 has left the spec, but: %v", err)
 	}
