@@ -382,6 +382,7 @@ class Script {
 
   wire::CommandArgs Command() {
     const auto all = redis::AllCommands();
+    KDB_CHECK(all.size() + 2 <= 256, "one byte no longer reaches every command");
     const size_t which = Byte() % (all.size() + 2);
     wire::CommandArgs args = {which < all.size()    ? all[which]->name
                               : which == all.size() ? redis::kKdbScan.name

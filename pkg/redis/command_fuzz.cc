@@ -64,6 +64,7 @@ constexpr std::array<std::string_view, 32> kWords = {"EX",
 
 Args ArgsOf(std::string_view in) {
   const auto all = AllCommands();
+  KDB_CHECK(all.size() < 256, "one byte no longer reaches every command");
   const auto which = static_cast<uint8_t>(in[0]);
   Args args;
   if (which < all.size()) args.push_back(all[which]->name);
