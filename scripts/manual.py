@@ -1,20 +1,25 @@
 #!/usr/bin/env python3
-"""manual.py ROOT PROGRAM...: checks the tables of docs/ against the product: settings and their defaults against the --help of
-the servers, commands against the rows in pkg/redis. Metrics that a page names must be in pkg/obs/metrics.txt, and
-reasons of conditions in the operator. docs/operations.md must list every command of kdbctl, and pkg/README.md every package.
+"""Checks the manual against the product, or writes the manual's generated parts.
 
-manual.py --write ROOT: writes the table of commands into docs/commands.md.
+Generated: the settings and the CLI from --help, the resources' fields from manifests/crd, the commands from pkg/redis.
+Checked too: the metrics that pages name, the operator's reasons, and the packages in pkg/README.md.
 """
 
+import argparse
+import os
 import pathlib
 import re
 import subprocess
 import sys
 
-OPTION = re.compile(r"^ +--([a-z-]+) +(.*)$", re.MULTILINE)
-NOT_SETTINGS = {"help", "version", "config"}
-ROW = re.compile(r"^\| ([^|]+?) \| ([^|]*?) \|", re.MULTILINE)
-NO_DEFAULT = {"none", "(required)", "false"}  # --help shows no default for a switch that is off
+import yaml  # type: ignore[import]  # Debian has no stubs for it
+
+import manual_blocks
+import metrics
+
+TOOLS = ("kdbctl", "kdb-backup")
+# A row of the table of default sizes in docs/configuration.md.
+BY_MEMORY = re.compile(r"^\| `([a-z-]+)` \| \d+ %", re.MULTILINE)
 REASON = re.compile(r'\b(?:Wait|Deferred|Retry|Fail)\(\s*"(\w+)"|\bProblem\{\s*"(\w+)"')
 # A row begins with its family, or with a function of its file that names the family.
 COMMAND = re.compile(r'(?:\bk(\w+)\s*\.(?:Read|Write|Other)|^ {4}[A-Z][\w<>]+)\(\s*(?:"([a-z_-]+)(?:\|([a-z-]+))?")?', re.MULTILINE)
@@ -25,46 +30,35 @@ FAMILIES = {"Strings": "strings", "Bitmaps": "bitmaps", "Hashes": "hashes", "Lis
             "Channels": "pub/sub", "Connection": "connection", "Server": "server", "Cluster": "cluster"}
 
 
-def help_of(program: pathlib.Path) -> str:
-    return subprocess.run([program, "--help"], capture_output=True, text=True, check=True).stdout
+def help_of(program: pathlib.Path, words: list[str]) -> str:
+    """Returns the same text on every machine: the program gets the default pod's memory, and none of the caller's settings."""
+    environment = {name: value for name, value in os.environ.items() if name.endswith(("PATH", "SAN_OPTIONS"))}
+    return subprocess.run([program, *words, "--help"], env=environment | {"KDB_MEMORY_LIMIT": "512MiB"},
+                          stdout=subprocess.PIPE, text=True, check=True).stdout
 
 
-def settings(program: pathlib.Path) -> dict[str, str]:
-    """Name -> default, as --help shows them."""
-    found = {}
-    for name, words in OPTION.findall(help_of(program)):
-        default = re.search(r" \[([^\]]*)\]$", words)
-        found[name] = default[1] if default else ""
-    return {name: default for name, default in found.items() if name not in NOT_SETTINGS}
+def generated_blocks(root: pathlib.Path, programs: pathlib.Path) -> dict[str, dict[str, str]]:
+    """Returns the blocks of each page. `programs` is the folder of the built programs."""
+
+    def usage(command: list[str]) -> str:
+        return help_of(programs / command[0], command[1:])
+
+    by_memory = set(BY_MEMORY.findall((root / "docs/configuration.md").read_text()))
+    crds = [yaml.safe_load(path.read_text())["spec"] for path in root.glob("manifests/crd/*.yaml")]
+    return {
+        "docs/configuration.md": manual_blocks.settings_blocks({server: usage([server]) for server in manual_blocks.SERVERS}, by_memory),
+        "docs/cli.md": {tool: manual_blocks.cli_block(manual_blocks.command_sections(usage, [tool], set())) for tool in TOOLS},
+        "docs/kubernetes-reference.md": manual_blocks.resource_blocks(
+            {crd["names"]["kind"]: crd["versions"][0]["schema"]["openAPIV3Schema"] for crd in crds}),
+    }
 
 
-def default_of(cell: str, place: int, server: str) -> str:
-    """Of the setting at `place` of its row: "a, b" has one for each, "kv a, meta b" one for each server."""
-    own = re.search(rf"\b{server} ([^\s,]+)", cell)
-    value = own[1] if own else cell.split(", ")[place if ", " in cell else 0]
-    hours = re.fullmatch(r"(\d+)h", value)
-    return "" if value in NO_DEFAULT else f"{int(hours[1]) * 3600}s" if hours else value
-
-
-def documented(page: str, program: str) -> dict[str, str]:
-    """As settings(), by the sections of the page that are about the program. A share of the machine's memory ends with %."""
-    found = {}
-    for section in page.split("\n## ")[1:]:
-        heading = section.partition("\n")[0]
-        if heading != "All servers" and program not in heading.split(" and "):
-            continue
-        for names, cell in ROW.findall(section):
-            for place, name in enumerate(names.split(", ")):
-                found[name] = default_of(cell, place, program.removeprefix("kdb-"))
-    return {name: default for name, default in found.items() if name not in ("setting", "---")}
-
-
-def check_settings(page: str, program: pathlib.Path) -> list[str]:
-    real, told = settings(program), documented(page, program.name)
-    where = f"docs/configuration.md: {program.name}"
-    return (differences(where, set(real), set(told))
-            + [f"{where}: {name} is {real[name] or 'empty'} by default, not {told[name] or 'empty'}"
-               for name in sorted(real.keys() & told.keys()) if real[name] != told[name] and not told[name].endswith(" %")])
+def update(page: pathlib.Path, blocks: dict[str, str], write: bool) -> list[str]:
+    """Writes the page's blocks, or only reports that they are stale."""
+    text = manual_blocks.with_blocks(page.read_text(), blocks)
+    if write:
+        page.write_text(text)
+    return [] if text == page.read_text() else [f"docs/{page.name} is out of date: run scripts/manual.py --write ."]
 
 
 def commands(rows: str) -> list[tuple[str, str, str]]:
@@ -110,6 +104,8 @@ def check_commands(page: str, rows: str) -> list[str]:
 def check_metrics(page: str, listing: str) -> list[str]:
     """`kdb_raft_*` stands for all that begin so. Prometheus writes the label kdb.eraft.io/group with underscores."""
     real = re.findall(r"^kdb_\w+", listing, re.MULTILINE)
+    real += [metric + series for metric in real for series in ("_bucket", "_count", "_sum")]  # of histograms
+    page = re.sub(r"<!--.*?-->", "", page)  # the markers of docs/metrics.md name prefixes
     return [f"{name}: no such metric" for name in sorted(set(re.findall(r"\bkdb_(?!eraft_io_)\w+\*?", page)))
             if not any(metric.startswith(name[:-1]) if name.endswith("*") else metric == name for metric in real)]
 
@@ -134,13 +130,6 @@ def differences(where: str, real: set[str], told: set[str]) -> list[str]:
     return [f"{where}: lacks {name}" for name in sorted(real - told)] + [f"{where}: there is no {name}" for name in sorted(told - real)]
 
 
-def check_kdbctl(page: str, usage: str) -> list[str]:
-    """Compares the first column of the page's first table with the subcommands in `usage`, the output of --help."""
-    real = set(re.findall(r"^  ([a-z][a-z-]*)", usage.partition("\nSubcommands:")[2], re.MULTILINE))
-    told = {name for row in first_table(page) for name in re.findall(r"`(?:kdbctl )?([a-z-]+)[^`]*`", row[0])}
-    return differences("docs/operations.md: kdbctl", real, told)
-
-
 def check_packages(pkg: pathlib.Path) -> list[str]:
     """Compares the table in pkg/README.md with the folders that have a CMakeLists.txt. pkg/testing has a page for its own."""
     folders = [path.parent.relative_to(pkg) for path in pkg.glob("*/**/CMakeLists.txt")]
@@ -150,27 +139,29 @@ def check_packages(pkg: pathlib.Path) -> list[str]:
 
 
 def main() -> int:
-    writes = sys.argv[1] == "--write"
-    root = pathlib.Path(sys.argv[2 if writes else 1])
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--write", action="store_true", help="write the generated parts first")
+    parser.add_argument("root", type=pathlib.Path, help="the repository")
+    parser.add_argument("programs", type=pathlib.Path, nargs="?", help="the folder of the programs; by default ROOT/build/release/bin")
+    options = parser.parse_args()
+    root, programs = options.root, options.programs or options.root / "build/release/bin"
+    if missing := [name for name in (*manual_blocks.SERVERS, *TOOLS) if not (programs / name).exists()]:
+        parser.error(f"{programs} lacks {', '.join(missing)}: run `make build`")
     rows = "".join(path.read_text() for path in sorted(root.glob("pkg/redis/**/*_commands.cc")))
     commands = root / "docs/commands.md"
-    if writes:
+    if options.write:
         commands.write_text(with_command_table(commands.read_text(), rows))
-        return 0
     errors = check_commands(commands.read_text(), rows)
+    for name, blocks in generated_blocks(root, programs).items():
+        errors += update(root / name, blocks, options.write)
     sources = "".join(path.read_text() for path in sorted(root.glob("operator/*/**/*.[ch]*"))
                       if "_test." not in path.name and path.parent.name != "simulation")
     errors += check_reasons((root / "docs/kubernetes-reference.md").read_text(), sources)
-    listing = (root / "pkg/obs/metrics.txt").read_text()
+    listing = "\n".join(metrics.registered(root)[0])
     for page in sorted((root / "docs").glob("*.md")):
         errors += [f"docs/{page.name}: {error}" for error in check_metrics(page.read_text(), listing)]
     errors += check_packages(root / "pkg")
-    for program in map(pathlib.Path, sys.argv[2:]):
-        if program.name == "kdbctl":
-            errors += check_kdbctl((root / "docs/operations.md").read_text(), help_of(program))
-        else:
-            errors += check_settings((root / "docs/configuration.md").read_text(), program)
-    print("\n".join(errors) if errors else "manual: its settings, commands, metrics, reasons and packages are the product's")
+    print("\n".join(errors) if errors else "manual: its settings, CLI, fields, commands, metrics, reasons and packages are the product's")
     return 1 if errors else 0
 
 

@@ -1,65 +1,88 @@
 #!/usr/bin/env python3
-"""Unit tests of manual.py."""
+"""Unit tests of manual.py and manual_blocks.py."""
 
+import os
 import pathlib
 import tempfile
 import unittest
+from unittest import mock
 
 import manual
+import manual_blocks
 
-HELP = """The proxy.
-Usage: kdb-proxy [OPTIONS]
+HELP = """A server.
+
+Usage: server [OPTIONS]
 
 Options:
-  -h,--help                   Print this help message and exit
-  --config TEXT               YAML file of settings
-  --listen                    host:port [127.0.0.1:6379]
-  --meta                      host:port of meta servers, comma-separated
-  --drain                     How long to wait [3600s]
+  -h, --help        Show this help
+  --config FILE     YAML file of settings
+  --listen ADDRESS  Where to listen [:{}]
 """
-PAGE = """# Configuration
+TICK, META = "  --tick DURATION  A tick [50ms]\n", "  --meta LIST  Meta servers\n"
+USAGES = {"kdb-kv": HELP.format(1) + TICK + META + "  --memtable SIZE  A buffer [15MiB]\n", "kdb-meta": HELP.format(2) + TICK,
+          "kdb-proxy": HELP.format(3) + META}
 
-| values | examples |
-| --- | --- |
-| sizes | `128MiB` |
 
-## All servers
-
-| setting | default | |
-| --- | --- | --- |
-| listen | kv 127.0.0.1:8088, proxy 127.0.0.1:6379 | |
-
-## kdb-kv and kdb-proxy
-
-| setting | default | |
-| --- | --- | --- |
-| meta, drain | none, 1h | |
-
-## kdb-kv
-
-| setting | default | |
-| --- | --- | --- |
-| memtable | 64MiB | |
-"""
+def body(table: str) -> list[str]:
+    return table.split("\n")[2:]
 
 
 class SettingsTest(unittest.TestCase):
-    def errors(self, page: str) -> list[str]:
-        with tempfile.TemporaryDirectory() as folder:
-            program = pathlib.Path(folder) / "kdb-proxy"
-            program.write_text(f"#!/bin/sh\ncat <<'end'\n{HELP}end\n")
-            program.chmod(0o755)
-            return [error.removeprefix("docs/configuration.md: kdb-proxy: ") for error in manual.check_settings(page, program)]
+    def setUp(self) -> None:
+        self.page = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "page.md"
+        self.blocks = manual_blocks.settings_blocks(USAGES, {"memtable"})
+        self.page.write_text("".join(f"Prose.\n<!-- generated:{name} -->\n<!-- /generated -->\n" for name in self.blocks))
+        manual.update(self.page, self.blocks, write=True)
+
+    def assert_stale_after(self, old: str, new: str) -> None:
+        self.page.write_text(changed := self.page.read_text().replace(old, new))
+        self.assertIn("out of date", manual.update(self.page, self.blocks, write=False)[0])
+        self.assertEqual(self.page.read_text(), changed)
 
     def test_the_page_is_right(self) -> None:
-        self.assertEqual(self.errors(PAGE), [])
+        self.assertEqual(manual.update(self.page, self.blocks, write=False), [])
+        self.assertEqual(self.page.read_text().count("Prose."), len(self.blocks))
 
     def test_a_setting_is_missing_or_unknown(self) -> None:
-        self.assertEqual(self.errors(PAGE.replace("| listen", "| port")), ["lacks listen", "there is no port"])
+        self.assert_stale_after("`listen`", "`port`")
+        with self.assertRaisesRegex(ValueError, "no setting cache"):
+            manual_blocks.settings_blocks(USAGES, {"cache"})
 
     def test_a_default_is_wrong(self) -> None:
-        self.assertEqual(self.errors(PAGE.replace("none, 1h", "a:1, 1h").replace("proxy 127.0.0.1:6379", "proxy :6379")),
-                         ["listen is 127.0.0.1:6379 by default, not :6379", "meta is empty by default, not a:1"])
+        self.assert_stale_after("50ms", "60ms")
+
+    def test_a_lost_marker_is_refused(self) -> None:
+        with self.assertRaisesRegex(ValueError, "needs the generated blocks"):
+            manual_blocks.with_blocks(self.page.read_text().replace("<!-- /generated -->", "", 1), self.blocks)
+
+    def test_shared_settings_are_listed_once(self) -> None:
+        self.assertEqual({name: body(table) for name, table in self.blocks.items()}, {
+            "all-servers": ["| `listen` | kv `:1`, meta `:2`, proxy `:3` | Where to listen |"],
+            "kdb-kv-and-kdb-meta": ["| `tick` | `50ms` | A tick |"],
+            "kdb-kv": ["| `memtable` | `15MiB` ([varies](#memory)) | A buffer |", "| `meta` |  | Meta servers |"],
+            "kdb-meta": [], "kdb-proxy": ["| `meta` |  | Meta servers |"]})
+
+    def test_help_does_not_depend_on_the_caller(self) -> None:
+        program = self.page.with_name("program")
+        program.write_text('#!/bin/sh\necho "$* $KDB_MEMORY_LIMIT$KDB_META"\n')
+        program.chmod(0o755)
+        with mock.patch.dict(os.environ, KDB_MEMORY_LIMIT="1GiB", KDB_META="a:1"):
+            self.assertEqual(manual.help_of(program, ["get"]), "get --help 512MiB\n")
+
+    def test_plain_text_is_not_taken_for_markdown(self) -> None:
+        self.assertEqual(body(manual_blocks.table(["a"], [[manual_blocks.prose("a*\n <b> c|d `e*` --f-g")]])),
+                         [r"| a\* &lt;b> c\|d `e*` `--f-g` |"])
+
+
+class FieldsTest(unittest.TestCase):
+    def test_fields(self) -> None:
+        item = {"required": ["id"], "properties": {"id": {"enum": [1, 3], "description": "Id."}}}
+        fields = {"on": {"type": "boolean", "default": False, "description": "On."}, "groups": {"items": item, "description": "All."},
+                  "podTemplate": {"default": {}, "description": "Pods.", **item}}
+        self.assertEqual(body(manual_blocks.field_table(fields, {})),
+                         ["| `on` | boolean; default `false` | On. |", "| `groups` | list | All. |",
+                          "| `groups[].id` | `1`, `3`; required | Id. |", "| `podTemplate` | [podTemplate](#podtemplate) | Pods. |"])
 
 
 class CommandsTest(unittest.TestCase):
@@ -84,6 +107,12 @@ class MetricsTest(unittest.TestCase):
         self.assertEqual(manual.check_metrics("kdb_wal_* kdb_disk_lev kdb_raft_term", listing),
                          ["kdb_disk_lev: no such metric", "kdb_wal_*: no such metric"])
 
+    def test_a_marker_names_no_metric(self) -> None:
+        self.assertEqual(manual.check_metrics("<!-- metrics: kdb_a_ -->", ""), [])
+
+    def test_the_series_of_a_histogram(self) -> None:
+        self.assertEqual(manual.check_metrics("kdb_a_seconds_sum kdb_b_count", "kdb_a_seconds"), ["kdb_b_count: no such metric"])
+
 
 class ReasonsTest(unittest.TestCase):
     def test_reasons(self) -> None:
@@ -97,12 +126,18 @@ class ReasonsTest(unittest.TestCase):
 
 class ListsTest(unittest.TestCase):
     def test_commands_of_kdbctl(self) -> None:
-        usage = "Options:\n  --meta TEXT\n\nSubcommands:\n  shard      Groups\n  get        Print\n  log-level  Change\n             it\n"
-        page = ("# Operations\n\n| command | |\n| --- | --- |\n| `kdbctl shard ...` | `join` |\n| `kdbctl get`, `log-level` | |\n\n"
-                "| `kdbctl other` | |\n")
-        self.assertEqual(manual.check_kdbctl(page, usage), [])
-        self.assertEqual(manual.check_kdbctl(page, usage.replace("get", "join")),
-                         ["docs/operations.md: kdbctl: lacks join", "docs/operations.md: kdbctl: there is no get"])
+        usages = {"kdbctl": "Usage: kdbctl COMMAND\n\nInspect:\n  log-level  Show\n\nOptions:\n  --json  As JSON\n",
+                  "log-level": "Show\n\nOptions:\n  --json  As JSON\n  --wait TIME  Wait [1s]\n\nExamples:\n  kdbctl log-level  # safe\n"}
+        self.assertEqual(list(manual_blocks.command_sections(lambda command: usages[command[-1]], ["kdbctl"], set())), [
+            "## kdbctl", "```\nUsage: kdbctl COMMAND\n```",
+            "| Inspect | description |\n| --- | --- |\n| [`log-level`](#kdbctl-log-level) | Show |",
+            "| Options | description |\n| --- | --- |\n| `--json` | As JSON |", "### kdbctl log-level", "Show",
+            "| Options | description |\n| --- | --- |\n| `--wait TIME` | Wait (default `1s`) |", "```sh\nkdbctl log-level  # safe\n```"])
+
+    def test_a_long_table_of_options_is_shown_once(self) -> None:
+        long, short = (manual_blocks.table(["S3"], [["x"]] * rows) for rows in (7, 1))
+        self.assertEqual(manual_blocks.cli_block(["## a b", long, short, "## a c", long, short]).split("\n\n"),
+                         ["## a b", long, short, "## a c", "S3: see the table of [a b](#a-b).", short])
 
     def test_packages(self) -> None:
         pkg = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
