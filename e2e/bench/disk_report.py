@@ -70,9 +70,17 @@ def lines(part: str, figures: dict[str, BySystem]) -> list[str]:
 
 
 def page_lines(part: str, figures: dict[str, BySystem]) -> list[str]:
-    """Returns the manual's table, with the peers in brackets. It is empty if this build has no figures."""
+    """Returns the manual's table, with the peers in brackets. It is empty if this build has no figures.
+
+    The standalone gets ratios instead, because the manual already has the peers' figures for its points.
+    """
     caption, columns = _PARTS[part]
     peers = [name for name in ("redis", "kvrocks") if any(by_system.get(name) for by_system in figures.values())]
+    if part == "standalone":
+        body = [[title, *(number(_median(by_system, "kdb", figure)) for figure in columns.values()),
+                 *(times(ratio(_median(by_system, "kdb", _RATE), _median(by_system, name, _RATE))) for name in peers)]
+                for title, by_system in figures.items() if by_system.get("kdb")]
+        return table([caption, *columns, *(f"rate / {NAMES[name]}" for name in peers)], body) if body else []
 
     def cell(by_system: BySystem, figure: Figure) -> str:
         theirs = [_median(by_system, name, figure) for name in peers]

@@ -42,13 +42,20 @@ def _beside(rows, other):
     return [row for row in rows if row["other"] == other]
 
 
+def _overall(rows):
+    """One point's ratio is too noisy for a headline."""
+    ratios = [row["ratio"] for row in rows]
+    return (f"Over {len(ratios)} workloads, the median rate is {statistics.median(ratios):.2f} times that of one Redis "
+            f"with `appendfsync always`, and the lowest is {min(ratios):.2f} times.")
+
+
 def _rates(rows):
     lowest, highest = (pick(rows, key=lambda row: row["ratio"]) for pick in (min, max))
     alternative = (f"Bar chart of the table below, as shares of Redis's rate. ERaftKDB's is lowest at {lowest['point']}, "
                    f"and highest at {highest['point']}.")
     body = [[row["point"], report.rate(row["ours"]), report.latencies(row["ours"]), report.rate(row["theirs"]), times(row["ratio"]),
              report.rate(row["kvrocks"]), report.leader_cpu(row)] for row in rows]
-    return [f"![{alternative}]({pathlib.Path(CHART).name})", "",
+    return [_overall(rows), "", f"![{alternative}]({pathlib.Path(CHART).name})", "",
             *table(["point", "ops/s", "p50 / p99 ms", "Redis", "ratio", "Kvrocks", "CPU µs (Redis)"], body)]
 
 
@@ -80,7 +87,7 @@ def _served_again_s(figures, killed):
 
 def _footprint(figures):
     single = footprint.summary(figures)
-    return table(["", ""], [[f"a kv server with {footprint.KEYS:,} keys of 64 bytes", f"{number(single['kv_rss_mib'])} MiB"],
+    return table(["measurement", "result"], [[f"a kv server with {footprint.KEYS:,} keys of 64 bytes", f"{number(single['kv_rss_mib'])} MiB"],
                             ["an idle client connection, in the proxy", f"{single['idle_connection_kib']:.1f} KiB"],
                             ["servers on empty directories are healthy after", f"{single['healthy_s']:.1f} s"],
                             ["writes are served again after `kill -9` of the leader", f"{_served_again_s(figures, 'one'):.1f} s"],
@@ -100,9 +107,8 @@ def _headline(about, rows):
     if not {"SET c=50", "GET c=50"} <= by_title.keys():
         return None
     sets, gets = by_title["SET c=50"], by_title["GET c=50"]
-    text = (f"**[Speed]({PAGE})**: with 50 connections on {about['cores']} cores, which clients and servers share, "
-            f"{report.rate(sets['ours'])} SET/s and {report.rate(gets['ours'])} GET/s. "
-            f"That is {sets['ratio']:.2f} and {gets['ratio']:.2f} times what Redis does there with `appendfsync always`.")
+    text = (f"Three replicas serve {report.rate(sets['ours'])} SET/s and {report.rate(gets['ours'])} GET/s to 50 connections, "
+            f"on {about['cores']} cores that clients and servers share. {_overall(_beside(rows, 'redis'))}")
     if {"BullMQ", "Sidekiq"} <= by_title.keys():
         text += f" BullMQ reaches {by_title['BullMQ']['ratio']:.2f} of its rate on that Redis, and Sidekiq {by_title['Sidekiq']['ratio']:.2f}."
     if puts := by_title.get("KV API put c=50"):

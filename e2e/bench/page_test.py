@@ -102,11 +102,14 @@ class PageTest(unittest.TestCase):
                       "lowest at SET c=50, and highest at GET c=50"):
             self.assertEqual(manual.count(words), 1, words)
         self.assertIn("SET c=50: 0.55, Kvrocks 0.10; GET c=50: 0.75, Kvrocks 1.00; BullMQ: 0.70<", picture)
-        self.assertIn("on 4 cores, which clients and servers share, 1,100 SET/s and 3,000 GET/s. That is 0.55 and 0.75 times", readme)
+        self.assertIn("1,100 SET/s and 3,000 GET/s to 50 connections, on 4 cores", readme)
+        for text in (manual, readme):
+            self.assertRegex(text, r"Over 3 workloads, the median rate is 0\.70 times .* the lowest is 0\.55 times")
 
     def test_peers_stand_in_brackets_and_the_older_build_is_left_out(self):
         page.refresh(self.root, self.summary)
-        for row in ("| The standalone (Redis; Kvrocks) |", "| GET c=1 | 3 (9; 5) |", "| cold GET c=50 | 80 (40) | 1 (1) | 20 (5) | 2 (8) |",
+        for row in ("| rate / Redis | rate / Kvrocks |", "| GET c=1 | 3 | 2.5 | 500 | 0.33x | 0.60x |",
+                    "| cold GET c=50 | 80 (40) | 1 (1) | 20 (5) | 2 (8) |",
                     "| push to blocked pop | 200 (400) | 1.7 (1) | 9 (2.5) | 1.1 | 100 (500) |", "| ERaftKDB | 200 | 8 | 8 | 50 |"):
             self.assertIn(row, self.files()[0])
 
