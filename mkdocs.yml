@@ -5,13 +5,21 @@ site_dir: build/docs/site
 strict: true
 hooks: [scripts/docs_site.py]
 
-# The pages work from a folder, too.
+# The site also works from a folder, without a network.
 use_directory_urls: false
+plugins:
+  - offline
+  - search:
+      # Punctuation ends a word.
+      separator: '[\s\-,:=()"/]+|\.(?!\d)'
+extra:
+  polyfills: [assets/iframe-worker/shim.js]
+extra_css: [assets/manual.css]
 
 theme:
   name: material
   font: false
-  features: [content.code.copy, navigation.footer]
+  features: [content.code.copy, navigation.footer, navigation.sections]
 
 validation:
   nav:
@@ -24,7 +32,7 @@ validation:
 markdown_extensions:
   - pymdownx.highlight
   - pymdownx.superfences:
-      # The theme draws these in the reader's browser, with a script that it loads from a CDN.
+      # The theme draws these in the reader's browser, with a script that scripts/docs_site.py adds.
       custom_fences:
         - {name: mermaid, class: mermaid, format: !!python/name:pymdownx.superfences.fence_code_format ""}
   - toc:

@@ -1,6 +1,6 @@
 """Hooks of MkDocs (mkdocs.yml). The pages are written for GitHub, and link to files outside docs/.
 
-The site therefore has the repository's layout: README.md, and every file that its links reach.
+The site therefore has the repository's layout: README.md, the pages in docs/, and every file that their links reach.
 """
 
 import os
@@ -13,12 +13,17 @@ import links
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 LINK = re.compile(r"\[([^\]]*)\]\(([^)\s]+)\)")
 ITEM = re.compile(r" *(?:[-*]|\d+\.) ")
+NPM = ROOT / "build/docs/npm/node_modules"
+DIAGRAM_SCRIPT = "assets/mermaid/mermaid.js"
+# The site's copies of the packages in docs_scripts.txt. Without these, the theme asks a CDN.
+SCRIPTS = {DIAGRAM_SCRIPT: "@mermaid-js/tiny/dist/mermaid.tiny.js", "assets/mermaid/LICENSE": "@mermaid-js/tiny/LICENSE",
+           "assets/iframe-worker/shim.js": "iframe-worker/shim/index.js", "assets/iframe-worker/LICENSE": "iframe-worker/LICENSE"}
 
 
 def reachable(root: pathlib.Path) -> set[str]:
     """The files of the site, relative to `root`. A link to a folder stands for its README.md, if it has one."""
     found: set[str] = set()
-    waiting = [root / "README.md"]
+    waiting = [root / "README.md", *root.glob("docs/*.md")]
     while waiting:
         path = waiting.pop()
         path = path / "README.md" if path.is_dir() else path
@@ -37,6 +42,28 @@ def menu(readme: str) -> list[dict[str, Any]]:
     for part, pages in re.findall(r"^\| ([^|]+) \| (\[.*) \|$", readme.partition("\n## Manual\n")[2], re.MULTILINE):
         sections.append({part: [{title[0].upper() + title[1:]: page} for title, page in LINK.findall(pages)]})
     return sections
+
+
+def parts_of_pages(sections: list[dict[str, Any]]) -> dict[str, str]:
+    """Returns the part of the menu that lists each page."""
+    return {page: part for section in sections[1:] for part, entries in section.items() for entry in entries for page in entry.values()}
+
+
+def unlisted(root: pathlib.Path, parts: dict[str, str]) -> list[str]:
+    """Returns the pages that the menu lacks. A page whose title begins with "Moved" only forwards released links."""
+    return sorted({f"docs/{page.name}" for page in root.glob("docs/*.md") if not page.read_text().startswith("# Moved")} - parts.keys())
+
+
+def search_options(name: str, parts: dict[str, str]) -> dict[str, Any]:
+    """The search covers only the manual's listed pages, and ranks guides above the reference."""
+    if name not in parts:
+        return {"exclude": True}
+    return {"boost": 0.5} if parts[name] == "Reference" else {}
+
+
+def with_diagram_script(html: str, url: str) -> str:
+    """Only pages with a diagram load the script, because it is large."""
+    return f'{html}\n<script src="{"../" * url.count("/")}{DIAGRAM_SCRIPT}"></script>' if 'class="mermaid"' in html else html
 
 
 def without_folder_links(line: str, folder: pathlib.Path) -> str:
@@ -75,8 +102,7 @@ def for_mkdocs(text: str, folder: pathlib.Path) -> str:
 
 def on_config(config: Any) -> None:
     config.nav = menu((ROOT / "README.md").read_text())
-    listed = {page for section in config.nav[1:] for entries in section.values() for entry in entries for page in entry.values()}
-    if missing := sorted({f"docs/{page.name}" for page in (ROOT / "docs").glob("*.md")} - listed):
+    if missing := unlisted(ROOT, parts_of_pages(config.nav)):
         raise SystemExit(f"README.md: add these pages to the table below Manual: {', '.join(missing)}")
 
 
@@ -87,7 +113,15 @@ def on_files(files: Any, config: Any) -> None:
         files.remove(file)
     for name in sorted(reachable(ROOT)):
         files.append(File(name, str(ROOT), config.site_dir, config.use_directory_urls))
+    for name, source in SCRIPTS.items():
+        files.append(File.generated(config, name, abs_src_path=str(NPM / source)))
+    files.append(File.generated(config, "assets/manual.css", abs_src_path=str(ROOT / "scripts/docs_site.css")))
 
 
-def on_page_markdown(markdown: str, page: Any, **_: Any) -> str:
+def on_page_markdown(markdown: str, page: Any, config: Any, **_: Any) -> str:
+    page.meta["search"] = search_options(page.file.src_uri, parts_of_pages(config.nav))
     return for_mkdocs(markdown, (ROOT / page.file.src_uri).parent)
+
+
+def on_page_content(html: str, page: Any, **_: Any) -> str:
+    return with_diagram_script(html, page.url)

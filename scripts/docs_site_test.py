@@ -23,6 +23,20 @@ class SiteTest(unittest.TestCase):
         readme = "| Why | [no](no.md) |\n\n## Manual\n\n| part | pages |\n| --- | --- |\n| Start | [demo](a.md), [TLS keys](b.md) |\n"
         self.assertEqual(docs_site.menu(readme), [{"Home": "README.md"}, {"Start": [{"Demo": "a.md"}, {"TLS keys": "b.md"}]}])
 
+    def test_a_forwarding_page_is_in_the_site_but_not_in_the_menu(self):
+        (self.root / "docs/old.md").write_text("# Moved: old")
+        self.assertIn("docs/old.md", docs_site.reachable(self.root))
+        self.assertEqual(docs_site.unlisted(self.root, {}), ["docs/a.md"])
+
+    def test_the_search_has_only_listed_pages_and_prefers_guides(self):
+        parts = docs_site.parts_of_pages([{"Home": "README.md"}, {"Start": [{"A": "a.md"}]}, {"Reference": [{"B": "b.md"}]}])
+        self.assertEqual([docs_site.search_options(name, parts) for name in ("a.md", "b.md", "pkg/README.md")],
+                         [{}, {"boost": 0.5}, {"exclude": True}])
+
+    def test_a_diagram_loads_its_script_from_the_site(self):
+        self.assertIn('src="../assets/', docs_site.with_diagram_script('<pre class="mermaid">', "docs/a.html"))
+        self.assertEqual(docs_site.with_diagram_script("<pre>", "docs/a.html"), "<pre>")
+
     def test_links_to_folders(self):
         self.assertEqual(docs_site.for_mkdocs("[p](pkg/) [d](data) [o](other.md)", self.root), "[p](pkg/README.md) d [o](other.md)")
 
