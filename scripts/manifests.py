@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Writes what follows from the version, the CRD and the operator's chart; `make manifests` calls it.
 
-the version in CMakeLists.txt  -> the files of VERSIONED                            charts, manifests, examples
+the version in CMakeLists.txt  -> the files of VERSIONED, and the manual            charts, manifests, examples
 manifests/crd/kdbclusters.yaml -> charts/eraftkdb-operator/files/kdbclusters.yaml   the same file
                                -> charts/eraftkdb/values.schema.json                values are the fields of spec
 manifests/crd/kdbusers.yaml    -> charts/eraftkdb-operator/files/kdbusers.yaml      the same file
@@ -32,9 +32,9 @@ OPERATOR_CHART = pathlib.Path("charts/eraftkdb-operator")
 OPERATOR = pathlib.Path("manifests/operator.yaml")
 # The files that repeat the version, and the text before it.
 VERSIONED = [CLUSTER_CHART / "Chart.yaml", OPERATOR_CHART / "Chart.yaml", OPERATOR, pathlib.Path("manifests/sample.yaml"),
-             pathlib.Path("docs/kubernetes.md"), pathlib.Path("docs/kubernetes-reference.md"), pathlib.Path("README.md"),
-             pathlib.Path("compose.yaml"), pathlib.Path("compose.replicas.yaml")]
-BEFORE_VERSION = r'^version: |^appVersion: |app\.kubernetes\.io/version: "|/eraftkdb:|^VERSION=|^Version '
+             pathlib.Path("README.md"), pathlib.Path("compose.yaml"), pathlib.Path("compose.replicas.yaml")]
+BEFORE_VERSION = r'^version: |^appVersion: |app\.kubernetes\.io/version: "|/eraftkdb:|\bVERSION=|^Version '
+VERSION = rf"({BEFORE_VERSION})\d+\.\d+\.\d+"
 
 Schema = dict[str, Any]
 
@@ -74,10 +74,16 @@ def project_version() -> str:
 
 
 def with_version(path: pathlib.Path, version: str) -> str:
-    text, count = re.subn(rf"({BEFORE_VERSION})\d+\.\d+\.\d+", rf"\g<1>{version}", path.read_text(), flags=re.MULTILINE)
+    text, count = re.subn(VERSION, rf"\g<1>{version}", path.read_text(), flags=re.MULTILINE)
     if not count:
         sys.exit(f"manifests: {path} names no version")
     return text
+
+
+def versioned_pages() -> list[pathlib.Path]:
+    """The manual's pages whose examples name the version. Only compatibility.md may name other versions in that form."""
+    return [page for page in sorted(pathlib.Path("docs").glob("*.md"))
+            if page.name != "compatibility.md" and re.search(VERSION, page.read_text(), re.MULTILINE)]
 
 
 def json_schema(crd: Schema) -> Schema:
@@ -153,7 +159,7 @@ def main() -> int:
     spec = yaml.safe_load(crd)["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]["spec"]
     files = {CRD_COPY: crd, CLUSTER_CHART / "values.schema.json": values_schema(spec)}
     files.update((CRD_COPY.with_name(path.name), path.read_text()) for path in OTHER_CRDS)
-    files.update((path, with_version(path, project_version())) for path in VERSIONED)
+    files.update((path, with_version(path, project_version())) for path in VERSIONED + versioned_pages())
     problems = update(files, check)
     # Helm reads the charts, so they come first.
     helm = shutil.which(os.environ.get("HELM", "helm"))
