@@ -54,15 +54,14 @@ ClusterMetrics::ClusterMetrics(obs::Registry& registry)
                         "When the first certificate of a KDBCluster expires, as Unix time")),
       renewal_due_(AddFamily(registry, "kdb_cluster_certificate_renewal_due_timestamp_seconds",
                              "When a certificate of a KDBCluster should have been renewed")),
-      backup_time_(
-          AddFamily(registry, "kdb_cluster_backup_timestamp_seconds",
-                    "Time of the newest backup, archived second or verification; 0: none")),
+      backup_time_(AddFamily(registry, "kdb_cluster_backup_timestamp_seconds",
+                             "Time of the newest backup, recovery point or verification; 0: none")),
       backup_max_age_(AddFamily(registry, "kdb_cluster_backup_max_age_seconds",
                                 "Age at which a backup, the archive or a verification is overdue")),
       window_start_(AddFamily(registry, "kdb_cluster_backup_window_start_timestamp_seconds",
                               "Start of a KDBCluster's newest window that can be restored")),
       archive_gaps_(AddFamily(registry, "kdb_cluster_backup_archive_gaps",
-                              "Gaps in a KDBCluster's archive since its pod started")) {}
+                              "Gaps in a KDBCluster's archive since the archiver's pod started")) {}
 
 void ClusterMetrics::Update(const tasks::Scope& scope, const kube::Json& status) {
   const api::Cluster& cluster = scope.cluster;

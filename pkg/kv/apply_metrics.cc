@@ -38,8 +38,9 @@ ApplyMetrics::ApplyMetrics(obs::Registry& registry)
       failed_writes_(
           registry.AddCounter("kdb_apply_failed_writes_total",
                               "Writes of applied entries that failed in the storage engine")),
-      read_ticks_(registry.AddCounter("kdb_read_ticks_total",
-                                      "Read batches that had to wait for a tick of log time")),
+      read_ticks_(registry.AddCounter(
+          "kdb_read_ticks_total",
+          "Read batches that waited for the shard's replicated clock to advance")),
       apply_seconds_(registry.AddLatency(
           "kdb_apply_seconds",
           "Time to execute the log entries of one call, without writing their effects")),
@@ -52,17 +53,19 @@ ApplyMetrics::ApplyMetrics(obs::Registry& registry)
       keys_(registry.AddGauge("kdb_apply_keys", "Keys in the slots that the group owns")),
       sessions_(registry.AddGauge("kdb_apply_sessions", "Open sessions")),
       owned_slots_(registry.AddGauge("kdb_apply_owned_slots", "Slots that the group owns")),
-      log_time_(registry.AddGauge("kdb_apply_log_time_seconds",
-                                  "Log time of the last applied entry, in seconds since 1970")),
-      apply_level_(registry.AddGauge("kdb_apply_level", "Apply level in force in the group")),
+      log_time_(registry.AddGauge(
+          "kdb_apply_log_time_seconds",
+          "The shard's replicated clock at the last applied entry, as Unix time")),
+      apply_level_(registry.AddGauge("kdb_apply_level", "Feature version of the group")),
       hold_end_(registry.AddGauge(
           "kdb_expiry_hold_end_timestamp_seconds",
-          "When the hold on expiry ends or ended, in seconds since 1970; 0 if it was released")),
-      batches_(ByCode(registry, "kdb_apply_batches_total", "Batches applied", kBatchNames)),
-      ops_(ByCode(registry, "kdb_apply_ops_total", "Ops in applied batches, by result",
+          "When the expiry pause ends or ended, as Unix time; 0 if the pause was released")),
+      batches_(
+          ByCode(registry, "kdb_apply_batches_total", "Batches applied, by code", kBatchNames)),
+      ops_(ByCode(registry, "kdb_apply_ops_total", "Operations in applied batches, by code",
                   kResultNames)),
-      read_ops_(
-          ByCode(registry, "kdb_read_ops_total", "Ops in read batches, by result", kResultNames)) {}
+      read_ops_(ByCode(registry, "kdb_read_ops_total", "Operations in read batches, by code",
+                       kResultNames)) {}
 
 void ApplyMetrics::OnExecuted(std::chrono::nanoseconds took) {
   apply_seconds_.Observe(Seconds(took));

@@ -54,7 +54,7 @@ MetaServer::MetaServer(const MetaOptions& options, const member::Environment& en
       succession_(env.fs, directory().path(), directory().identity().uuid, hub_, env.logger),
       abandoned_(env.metrics.AddGauge(
           "kdb_abandoned",
-          "1 if a rescue or a recovery has abandoned this member's group: it never serves again")),
+          "1 if a disaster recovery has abandoned this member's group, which never serves again")),
       gossip_({.knowledge = [this] { return succession_.knowledge(); },
                .on_catalog = [this](const catalog::Catalog& catalog) { OnGossip(catalog); }},
               options.listen.tls, env.logger) {}

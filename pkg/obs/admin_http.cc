@@ -69,6 +69,7 @@ class AdminHttp::Server final {
   Server(Registry& registry, Probes probes)
       : registry_(registry),
         probes_(std::move(probes)),
+        ready_(registry.AddGauge("kdb_ready", "1 while /readyz answers 200")),
         displaced_(registry.AddCounter("kdb_admin_connections_displaced_total",
                                        "Admin connections closed to make room for new ones")) {}
   ~Server() {
@@ -126,6 +127,7 @@ class AdminHttp::Server final {
     if (path == "/readyz") return Probe(probes_.ready);
     if (path == "/startupz") return Probe(probes_.started);
     if (path != "/metrics") return {.code = MHD_HTTP_NOT_FOUND, .body = "no such page\n"};
+    ready_.Set(probes_.ready().ok() ? 1 : 0);
     auto families = registry_.prometheus()->Collect();
     for (prometheus::MetricFamily& family : ReadProcessMetrics()) {
       families.push_back(std::move(family));
@@ -149,6 +151,7 @@ class AdminHttp::Server final {
 
   Registry& registry_;
   const Probes probes_;
+  Gauge& ready_;
   Counter& displaced_;
   MHD_Daemon* daemon_ = nullptr;
 

@@ -7,6 +7,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <cerrno>
 #include <deque>
 
@@ -101,6 +102,16 @@ TEST_F(AdminHttpTest, ServesMetricsAndProbes) {
   EXPECT_THAT(ready, EndsWith("\r\n\r\nno leader is known\n"));
   EXPECT_THAT(Get(port, "/startupz"), EndsWith("\r\n\r\nok\n"));
   EXPECT_THAT(Get(port, "/other"), StartsWith("HTTP/1.1 404"));
+}
+
+TEST_F(AdminHttpTest, EachScrapeHasTheCurrentReadiness) {
+  std::atomic<bool> ready = false;
+  const auto probe = [&] { return ready ? absl::OkStatus() : absl::UnavailableError("behind"); };
+  const auto server =
+      AdminHttp::Start("127.0.0.1:0", registry_, {absl::OkStatus, probe, absl::OkStatus}).value();
+  EXPECT_THAT(Get(server->port(), "/metrics"), HasSubstr("\nkdb_ready 0\n"));
+  ready = true;
+  EXPECT_THAT(Get(server->port(), "/metrics"), HasSubstr("\nkdb_ready 1\n"));
 }
 
 TEST_F(AdminHttpTest, AnswersHeadWithoutABodyAndIgnoresThatOfARequest) {

@@ -8,6 +8,9 @@ namespace {
 
 constexpr std::string_view kReasonNames[kCloseReasons] = {
     "client", "protocol_error", "slow_reader", "drain", "timeout", "missed_messages", "killed"};
+// The prefixes of errors that the cluster causes, unlike a client's mistakes, and their labels.
+constexpr std::pair<const char*, const char*> kClusterErrors[] = {
+    {"OOM", "oom"}, {"TIMEOUT", "timeout"}, {"UNKNOWN", "unknown"}, {"CLUSTERDOWN", "clusterdown"}};
 constexpr char kWaiting[] = "kdb_proxy_memory_waiting_clients";
 constexpr char kWaitingHelp[] = "Clients that wait for memory, for a request or for a reply";
 
@@ -22,8 +25,58 @@ Families::Families(const CommandIndex& index) : names_{"none"}, by_command_(inde
   }
 }
 
+UsageMetrics::UsageMetrics(obs::Registry& registry, const CommandIndex& index)
+    : registry_(registry),
+      index_(index),
+      error_replies_(registry.AddCounter(
+          "kdb_proxy_error_replies_total",
+          "Error replies sent to clients, including those for clients' mistakes")),
+      hits_(registry.AddCounter("kdb_proxy_keyspace_hits_total",
+                                "Key lookups that found the key, as in INFO's keyspace_hits")),
+      misses_(registry.AddCounter("kdb_proxy_keyspace_misses_total",
+                                  "Key lookups that found no key, as in INFO's keyspace_misses")),
+      commands_(index.size()) {
+  for (const auto& [prefix, code] : kClusterErrors) {
+    failed_[prefix] = &registry.AddCounter(
+        "kdb_proxy_failed_commands_total",
+        "Commands that the cluster could not serve, by code: oom, timeout, unknown, clusterdown",
+        {{"code", code}});
+  }
+}
+
+void UsageMetrics::Add(const CommandUsage& usage) {
+  error_replies_.Increment(static_cast<double>(usage.error_replies));
+  hits_.Increment(static_cast<double>(usage.hits));
+  misses_.Increment(static_cast<double>(usage.misses));
+  for (const auto& [prefix, count] : usage.errors) {
+    const auto failed = failed_.find(prefix);
+    if (failed != failed_.end()) failed->second->Increment(static_cast<double>(count));
+  }
+  for (size_t i = 1; i < usage.commands.size(); ++i) {
+    const CommandUse& use = usage.commands[i];
+    if (!use.used()) continue;
+    const OfCommand& counters = CountersOf(static_cast<uint16_t>(i));
+    counters.calls.Increment(static_cast<double>(use.calls));
+    counters.errors.Increment(static_cast<double>(use.failed + use.rejected));
+    counters.seconds.Increment(Seconds(use.spent));
+  }
+}
+
+UsageMetrics::OfCommand& UsageMetrics::CountersOf(uint16_t command) {
+  std::optional<OfCommand>& counters = commands_[command];
+  if (counters.has_value()) return *counters;
+  const obs::Labels labels{{"command", std::string(index_.At(command)->name)}};
+  return counters.emplace(OfCommand{
+      registry_.AddCounter("kdb_proxy_command_calls_total", "Executed calls, by command", labels),
+      registry_.AddCounter("kdb_proxy_command_errors_total",
+                           "Calls that failed or were refused, by command", labels),
+      registry_.AddCounter("kdb_proxy_command_seconds_total",
+                           "Sum of the latencies of executed calls, by command", labels)});
+}
+
 ConnectionMetrics::ConnectionMetrics(obs::Registry& registry)
     : families(index),
+      usage_metrics(registry, index),
       connections(registry.AddGauge("kdb_proxy_connections", "Open client connections")),
       plain_connections(
           registry.AddGauge("kdb_proxy_plain_connections", "Open client connections without TLS")),
@@ -38,8 +91,6 @@ ConnectionMetrics::ConnectionMetrics(obs::Registry& registry)
       received_bytes(
           registry.AddCounter("kdb_proxy_received_bytes_total", "Bytes read from clients")),
       sent_bytes(registry.AddCounter("kdb_proxy_sent_bytes_total", "Bytes written to clients")),
-      error_replies(
-          registry.AddCounter("kdb_proxy_error_replies_total", "Error replies sent to clients")),
       input_bytes(
           registry.AddGauge("kdb_proxy_input_buffer_bytes", "Bytes of incomplete requests")),
       output_bytes(registry.AddGauge("kdb_proxy_output_buffer_bytes",
@@ -66,7 +117,10 @@ ConnectionMetrics::ConnectionMetrics(obs::Registry& registry)
 }
 
 CommandStats::CommandStats(ConnectionMetrics& metrics)
-    : metrics_(metrics), commands_(metrics.families.names().size()), usage_(metrics.index) {
+    : metrics_(metrics),
+      commands_(metrics.families.names().size()),
+      usage_(metrics.index),
+      usage_metrics_(metrics.usage_metrics) {
   for (obs::Histogram* histogram : metrics.latency) latency_.emplace_back(*histogram);
 }
 
@@ -84,7 +138,7 @@ CommandStats::Totals CommandStats::Publish() {
   metrics_.sent_bytes.Increment(static_cast<double>(totals.sent));
   if (totals.commands + totals.received + totals.sent > 0) {
     CommandUsage usage = usage_.Take();
-    metrics_.error_replies.Increment(static_cast<double>(usage.error_replies));
+    usage_metrics_.Add(usage);
     metrics_.usage.Add(usage, totals, last_reply_at_);
   }
   metrics_.input_bytes.Increment(

@@ -1,6 +1,8 @@
 // What the client side of a proxy counts; shared by its I/O threads.
 #pragma once
 
+#include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -36,12 +38,41 @@ class Families {
   std::vector<uint8_t> by_command_;
 };
 
+// Exports the figures of INFO's Stats, Commandstats and Errorstats. Clients cannot choose a label's
+// value, and a command has series only after its first use. Not thread-safe; the instances of all
+// threads add to the same series.
+class UsageMetrics {
+ public:
+  // Both outlive this object.
+  UsageMetrics(obs::Registry& registry, const CommandIndex& index);
+
+  void Add(const CommandUsage& usage);
+
+ private:
+  struct OfCommand {
+    obs::Counter& calls;
+    obs::Counter& errors;
+    obs::Counter& seconds;
+  };
+
+  OfCommand& CountersOf(uint16_t command);
+
+  obs::Registry& registry_;
+  const CommandIndex& index_;
+  obs::Counter& error_replies_;
+  obs::Counter& hits_;
+  obs::Counter& misses_;
+  std::map<std::string_view, obs::Counter*> failed_;  // by error prefix
+  std::vector<std::optional<OfCommand>> commands_;    // by CommandIndex
+};
+
 struct ConnectionMetrics {
   explicit ConnectionMetrics(obs::Registry& registry);
 
   CommandIndex index;
   Families families;
   UsageTotals usage;
+  const UsageMetrics usage_metrics;      // each thread takes a copy
   std::vector<obs::Counter*> commands;   // by family
   std::vector<obs::Histogram*> latency;  // by family
   std::vector<obs::Counter*> closed;     // by CloseReason
@@ -53,7 +84,6 @@ struct ConnectionMetrics {
   obs::Counter& rejected;
   obs::Counter& received_bytes;
   obs::Counter& sent_bytes;
-  obs::Counter& error_replies;
   obs::Gauge& input_bytes;
   obs::Gauge& output_bytes;
   obs::Gauge& request_bytes;
@@ -96,6 +126,7 @@ class CommandStats {
   uint64_t received_ = 0;
   uint64_t sent_ = 0;
   UsageCounter usage_;
+  UsageMetrics usage_metrics_;
   Clock::Duration last_reply_at_{};
   int64_t input_ = 0;
   int64_t output_ = 0;

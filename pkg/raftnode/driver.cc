@@ -375,6 +375,7 @@ void Driver::NoteLeadership() {
   if (!leads) reads_.FailAll(absl::FailedPreconditionError("no longer the leader"));
   if (now.leader != before.leader) {
     if (now.leader != raft::kNoNode) metrics_.leader_changes.Increment();
+    if (leads) metrics_.elected.Set(static_cast<double>(clock_.WallMillis()) / 1000);
     leader_since_ = clock_.Monotonic();
   }
   transfers_.Check(raft_, clock_.Monotonic());

@@ -24,7 +24,7 @@ NodeMetrics::NodeMetrics(obs::Registry& r)
           r.AddSizes("kdb_raft_reads_per_round", "Reads served by one ReadIndex round")),
       lease_reads(
           r.AddCounter("kdb_raft_lease_reads_total",
-                       "Batches of reads served under the leader's lease, without a round")),
+                       "Batches of reads served under the leader's lease, without ReadIndex")),
       refused_proposals(r.AddCounter("kdb_raft_refused_proposals_total",
                                      "Proposals refused before they reached the log")),
       aborted_proposals(r.AddCounter("kdb_raft_aborted_proposals_total",
@@ -51,6 +51,8 @@ NodeMetrics::NodeMetrics(obs::Registry& r)
                                    "Bytes of committed entries waiting to be applied")),
       log_bytes(r.AddGauge("kdb_raft_log_bytes", "Bytes of live log segments")),
       is_leader(r.AddGauge("kdb_raft_is_leader", "1 on the leader")),
+      elected(r.AddGauge("kdb_raft_elected_timestamp_seconds",
+                         "When this member last became the leader; 0 if not since its start")),
       cordoned(
           r.AddGauge("kdb_raft_cordoned", "1 while this member is cordoned and should not lead")),
       term(r.AddGauge("kdb_raft_term", "Current term")),

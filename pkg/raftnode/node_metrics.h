@@ -33,6 +33,7 @@ struct NodeMetrics {
   obs::Gauge& apply_queue_bytes;
   obs::Gauge& log_bytes;
   obs::Gauge& is_leader;
+  obs::Gauge& elected;
   obs::Gauge& cordoned;
   obs::Gauge& term;
   obs::Gauge& commit_index;

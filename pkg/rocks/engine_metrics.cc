@@ -9,7 +9,7 @@ namespace kdb::rocks {
 EngineMetrics::EngineMetrics(obs::Registry* registry)
     : registry_(registry != nullptr ? *registry : unexported_),
       stall_(registry_.AddGauge("kdb_rocksdb_write_stall",
-                                "0: RocksDB takes writes, 1: it delays them, 2: it stops them")),
+                                "0: RocksDB accepts writes, 1: delays writes, 2: stops writes")),
       stall_seconds_(registry_.AddCounter("kdb_rocksdb_write_stall_seconds_total",
                                           "Time that writes waited for flushes or compactions")),
       debt_(registry_.AddGauge("kdb_rocksdb_compaction_debt_bytes",

@@ -5,7 +5,7 @@ namespace {
 
 obs::Counter& RoundsWith(obs::Registry& registry, const char* outcome) {
   return registry.AddCounter("kdb_proxy_rounds_total",
-                             "Rounds of commands across shard groups, by outcome",
+                             "Cross-shard transactions, by outcome: committed, restarted, unknown",
                              {{"outcome", outcome}});
 }
 
@@ -15,13 +15,17 @@ RoundMetrics::RoundMetrics(obs::Registry& registry)
     : committed(RoundsWith(registry, "committed")),
       restarted(RoundsWith(registry, "restarted")),
       unknown(RoundsWith(registry, "unknown")),
-      ops(registry.AddCounter("kdb_proxy_rounds_ops_total",
-                              "Commands, transactions and scripts that rounds have executed")),
-      misses(registry.AddCounter("kdb_proxy_rounds_misses_total",
-                                 "Runs that lacked records of another group, and were repeated")),
-      waits(registry.AddCounter("kdb_proxy_rounds_waits_total",
-                                "Times a round found a slot lent, claimed or frozen")),
-      seconds(registry.AddLatency("kdb_proxy_rounds_seconds",
-                                  "Time from a round's start to its last return")) {}
+      ops(registry.AddCounter(
+          "kdb_proxy_rounds_ops_total",
+          "Commands, MULTI blocks and scripts executed in cross-shard transactions")),
+      misses(registry.AddCounter(
+          "kdb_proxy_rounds_misses_total",
+          "Cross-shard transactions repeated because they lacked another group's records")),
+      waits(registry.AddCounter(
+          "kdb_proxy_rounds_waits_total",
+          "Times a cross-shard transaction waited for a locked, reserved or migrating slot")),
+      seconds(registry.AddLatency(
+          "kdb_proxy_rounds_seconds",
+          "Time from the start of a cross-shard transaction until its last slot is unlocked")) {}
 
 }  // namespace kdb::rounds

@@ -7,20 +7,21 @@ constexpr char kStage[] = "kdb_proxy_stage_duration_seconds";
 constexpr char kStageHelp[] =
     "Time a command spends in each stage: queue, network (until the answer)";
 constexpr char kBatches[] = "kdb_proxy_batches_total";
-constexpr char kBatchesHelp[] = "Batches sent to shard groups, without resends";
+constexpr char kBatchesHelp[] =
+    "Batches sent to shard groups without resends, by kind: read, write";
 constexpr char kOps[] = "kdb_proxy_batch_ops";
-constexpr char kOpsHelp[] = "Ops per batch";
+constexpr char kOpsHelp[] = "Operations per batch, by kind: read, write";
 constexpr char kErrors[] = "kdb_proxy_errors_total";
-constexpr char kErrorsHelp[] = "Commands that the proxy itself answered with an error";
+constexpr char kErrorsHelp[] = "Commands that the proxy gave up on, by code: timeout, unknown";
 constexpr char kRefused[] = "kdb_proxy_ops_rerouted_total";
 constexpr char kRefusedHelp[] =
-    "Ops that a group did not execute because it does not serve their slot";
+    "Operations sent again because a group did not serve their slot, by reason";
 constexpr char kCrossSlot[] = "kdb_proxy_cross_slot_commands_total";
 constexpr char kCrossSlotHelp[] =
-    "Commands with keys in several slots: atomic ones may need rounds, split ones can also be cut";
+    "Commands with keys in several slots, by kind: atomic, or split (may run in parts)";
 constexpr char kTries[] = "kdb_proxy_script_tries_total";
 constexpr char kTriesHelp[] =
-    "Scripts that were tried as reads: answered without the log, or sent through it after all";
+    "Scripts first tried as reads, by outcome: answered, or logged (run again as writes)";
 
 }  // namespace
 
@@ -50,11 +51,11 @@ RouterMetrics::RouterMetrics(obs::Registry& registry)
       cross_slot_split(registry.AddCounter(kCrossSlot, kCrossSlotHelp, {{"kind", "split"}})),
       tries_answered(registry.AddCounter(kTries, kTriesHelp, {{"outcome", "answered"}})),
       tries_logged(registry.AddCounter(kTries, kTriesHelp, {{"outcome", "logged"}})),
-      queued_ops(registry.AddGauge("kdb_proxy_queued_ops", "Ops that wait for an answer")),
+      queued_ops(registry.AddGauge("kdb_proxy_queued_ops", "Operations that wait for an answer")),
       queued_bytes(registry.AddGauge("kdb_proxy_queued_bytes",
-                                     "Memory used by ops that wait for an answer")),
-      parked_ops(
-          registry.AddGauge("kdb_proxy_parked_ops", "Ops waiting until a group serves their slot")),
+                                     "Memory used by operations that wait for an answer")),
+      parked_ops(registry.AddGauge("kdb_proxy_parked_ops",
+                                   "Operations waiting until a group serves their slot")),
       queue_seconds(registry.AddLatency(kStage, kStageHelp, {{"stage", "queue"}})),
       network_seconds(registry.AddLatency(kStage, kStageHelp, {{"stage", "network"}})) {}
 

@@ -36,6 +36,8 @@ TEST(RaftNodeCordon, ALeaderHandsOverUnderLoadAndNothingIsLeftUnknown) {
   ASSERT_TRUE(cluster.AwaitSameState());
   EXPECT_FALSE(old.leads());
   EXPECT_EQ(old.Sum("kdb_raft_cordoned"), 1);
+  constexpr char kElected[] = "kdb_raft_elected_timestamp_seconds";
+  EXPECT_NEAR(cluster.AwaitLeader().Sum(kElected) - old.Sum(kElected), 3.5, 0.6);
   // Refused before the log, or never: those may be sent again.
   EXPECT_EQ(ended[absl::StatusCode::kAborted], 0);
   EXPECT_LT(ended[absl::StatusCode::kUnavailable] + ended[absl::StatusCode::kFailedPrecondition],

@@ -10,12 +10,12 @@ ArchiveMetrics::ArchiveMetrics(obs::Registry& registry)
       newest_backup(registry.AddGauge("kdb_backup_newest_timestamp_seconds",
                                       "Time of the newest full backup; 0: none")),
       gaps(registry.AddCounter("kdb_backup_archive_gaps_total",
-                               "Times that servers had cut unarchived log, or gone back in time")),
+                               "Times that servers deleted unarchived log, or went back in time")),
       errors(registry.AddCounter("kdb_backup_archive_errors_total",
-                                 "Steps of the archive that failed at the store or the servers")),
+                                 "Steps of the archiver that failed at the store or the servers")),
       missed_marks(registry.AddCounter("kdb_backup_archive_missed_marks_total",
-                                       "Marks that were dropped because a hold of writes failed")),
+                                       "Recovery points dropped because a write pause failed")),
       uploaded(registry.AddCounter("kdb_backup_uploaded_bytes_total",
-                                   "Bytes that the archive has written to the store")) {}
+                                   "Bytes that the archiver has written to the store")) {}
 
 }  // namespace kdb::backup

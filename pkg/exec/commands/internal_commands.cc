@@ -73,8 +73,8 @@ absl::Status KdbKeyspace(Call& call) {
 absl::Status KdbExpired(Call& call) {
   const bool of_fields = call.args.size() == 2;
   if (of_fields && !redis::EqualsIgnoreCase(call.args[1], "fields")) return redis::SyntaxError();
-  KDB_ASSIGN_OR_RETURN(const uint64_t count,
-                       of_fields ? ExpiredFieldCount(call.env) : ExpiredCount(call.env));
+  KDB_ASSIGN_OR_RETURN(const uint64_t count, of_fields ? ExpiredFieldCount(call.env.reader)
+                                                       : ExpiredCount(call.env.reader));
   return call.ReplyCount(count);
 }
 

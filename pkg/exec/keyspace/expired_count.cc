@@ -11,9 +11,9 @@ namespace {
 constexpr std::string_view kExpiredCountKey = "\xFF\xFF\x10";
 constexpr std::string_view kExpiredFieldCountKey = "\xFF\xFF\x11";
 
-absl::StatusOr<uint64_t> ReadExpiredCount(const Environment& env, std::string_view key) {
+absl::StatusOr<uint64_t> ReadExpiredCount(const storage::Reader& reader, std::string_view key) {
   std::string record;
-  KDB_ASSIGN_OR_RETURN(const bool found, env.reader.Get(key, &record));
+  KDB_ASSIGN_OR_RETURN(const bool found, reader.Get(key, &record));
   if (!found) return 0;
   if (record.size() != sizeof(uint64_t)) {
     return absl::DataLossError("a record with the count of expired keys or fields is damaged");
@@ -22,7 +22,7 @@ absl::StatusOr<uint64_t> ReadExpiredCount(const Environment& env, std::string_vi
 }
 
 absl::Status RaiseExpiredCount(Environment& env, std::string_view key, uint64_t more) {
-  KDB_ASSIGN_OR_RETURN(const uint64_t count, ReadExpiredCount(env, key));
+  KDB_ASSIGN_OR_RETURN(const uint64_t count, ReadExpiredCount(env.reader, key));
   std::string record;
   AppendLittle(record, count + more);
   env.writer->Put(key, record);
@@ -31,12 +31,12 @@ absl::Status RaiseExpiredCount(Environment& env, std::string_view key, uint64_t 
 
 }  // namespace
 
-absl::StatusOr<uint64_t> ExpiredCount(const Environment& env) {
-  return ReadExpiredCount(env, kExpiredCountKey);
+absl::StatusOr<uint64_t> ExpiredCount(const storage::Reader& reader) {
+  return ReadExpiredCount(reader, kExpiredCountKey);
 }
 
-absl::StatusOr<uint64_t> ExpiredFieldCount(const Environment& env) {
-  return ReadExpiredCount(env, kExpiredFieldCountKey);
+absl::StatusOr<uint64_t> ExpiredFieldCount(const storage::Reader& reader) {
+  return ReadExpiredCount(reader, kExpiredFieldCountKey);
 }
 
 absl::Status CountExpired(Environment& env) {

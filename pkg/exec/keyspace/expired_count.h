@@ -11,8 +11,8 @@
 namespace kdb::exec {
 
 // Errors are the engine's, or DATA_LOSS for a damaged record.
-absl::StatusOr<uint64_t> ExpiredCount(const Environment& env);
-absl::StatusOr<uint64_t> ExpiredFieldCount(const Environment& env);
+absl::StatusOr<uint64_t> ExpiredCount(const storage::Reader& reader);
+absl::StatusOr<uint64_t> ExpiredFieldCount(const storage::Reader& reader);
 // Adds one key. It does nothing below apply level 6.
 absl::Status CountExpired(Environment& env);
 // It does nothing below apply level 9.

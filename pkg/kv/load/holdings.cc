@@ -8,6 +8,7 @@
 #include "pkg/base/status.h"
 #include "pkg/exec/keyspace/database.h"
 #include "pkg/exec/keyspace/encoding.h"
+#include "pkg/exec/keyspace/expired_count.h"
 #include "pkg/shard/database.h"
 
 namespace kdb::kv {
@@ -41,6 +42,7 @@ absl::StatusOr<Holdings> HoldingsOf(const ShardState& state) {
     holdings.keys[slot] -= std::min(keys, holdings.keys[slot]);
   }
   KDB_RETURN_IF_ERROR(counts.status());
+  KDB_ASSIGN_OR_RETURN(holdings.expired_keys, exec::ExpiredCount(*view.snapshot));
   return holdings;
 }
 

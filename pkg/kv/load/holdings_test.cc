@@ -26,5 +26,18 @@ TEST(HoldingsTest, SplitsASlotBetweenItsTwoDatabases) {
   EXPECT_NEAR(holdings.bytes[storage::PartitionAt(128, 2)], 50, 40);
 }
 
+TEST(HoldingsTest, CountsExpiredKeys) {
+  LogBuilder log;
+  log.OwnAll();
+  log.RaiseLevel();
+  const uint64_t session = log.Add(EntryKind::kOpenSession);
+  log.Batch({session, 1, 0}, {CommandOp("SET a 1 PX 1"), CommandOp("SET b 1 EX 100")});
+  log.now_ms += 10;
+  log.Add(EntryKind::kExpireKeys, EncodeExpireKeys({.from = 0, .limit = 10}));
+  Replica replica;
+  replica.CatchUp(log.log());
+  EXPECT_EQ(HoldingsOf(replica.state()).value().expired_keys, 1U);
+}
+
 }  // namespace
 }  // namespace kdb::kv

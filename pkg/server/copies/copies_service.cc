@@ -18,7 +18,7 @@ CopiesService::CopiesService(const Parts& parts)
       source_(parts.env.fs, parts.directory.path(), parts.disk_warn_percent),
       abandoned_(parts.env.metrics.AddGauge(
           "kdb_abandoned",
-          "1 if a rescue or a recovery has abandoned this member's group: it never serves again")),
+          "1 if a disaster recovery has abandoned this member's group, which never serves again")),
       waits_(parts.executor) {}
 
 absl::Status CopiesService::FenceBeforeStart(const catalog::Catalog& catalog) {

@@ -5,15 +5,16 @@
 namespace kdb::server {
 
 LimitMetrics::LimitMetrics(obs::Registry& metrics, uint8_t database)
-    : limit_(metrics.AddGauge("kdb_database_limit_bytes", "The limit of a database, on its leader",
+    : limit_(metrics.AddGauge("kdb_database_limit_bytes",
+                              "On the leader: the size limit of a database",
                               {{"database", std::to_string(database)}})),
       used_(metrics.AddGauge("kdb_database_used_bytes",
-                             "Live bytes that count towards a database's limit, on its leader",
+                             "On the leader: live bytes that count towards a database's limit",
                              {{"database", std::to_string(database)}})),
       evicts_(metrics.AddGauge("kdb_database_evicts", "1 on the leader of a database that evicts",
                                {{"database", std::to_string(database)}})),
       full_(metrics.AddGauge("kdb_database_full",
-                             "1 on the leader of a database whose growing commands get -OOM",
+                             "1 on the leader of a database that refuses writes with -OOM",
                              {{"database", std::to_string(database)}})),
       evicted_(metrics.AddCounter("kdb_database_evicted_keys_total",
                                   "Keys that this server has evicted as the leader",

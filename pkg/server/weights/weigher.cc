@@ -37,7 +37,11 @@ double LargerShare(const metapb::Weight& part, const metapb::Weight& total) {
 }  // namespace
 
 Weigher::Weigher(const Clock& clock, kv::LoadMeter& meter, obs::Registry& metrics)
-    : clock_(clock), meter_(meter) {
+    : clock_(clock),
+      meter_(meter),
+      expired_(metrics.AddCounter(
+          "kdb_shard_expired_keys_total",
+          "Expired keys that the group deleted while this server was the leader")) {
   for (size_t database = 0; database < redis::kDatabases; ++database) {
     const std::string number = std::to_string(database);
     metrics_.push_back(
@@ -65,10 +69,13 @@ void Weigher::Fill(const kv::Holdings& holdings, metapb::ReportRequest& report) 
   if (std::exchange(term_, report.term()) != report.term()) {
     meter_.Restart();
     loads_ = {};
+    expired_before_ = holdings.expired_keys;
     began_ = settled_ = advanced_ = slot_stats_due_ = now;
   }
   if (std::exchange(owned_, holdings.owned) != holdings.owned) settled_ = slot_stats_due_ = now;
   Advance(now);
+  expired_.Increment(static_cast<double>(holdings.expired_keys - expired_before_));
+  expired_before_ = holdings.expired_keys;
   metapb::GroupWeight& group = *report.mutable_weight();
   group.set_slots(static_cast<uint32_t>(owned_.count()));
   group.set_measured_ms(static_cast<uint64_t>((now - began_) / std::chrono::milliseconds(1)));

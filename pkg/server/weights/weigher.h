@@ -56,6 +56,8 @@ class Weigher {
   const Clock& clock_;
   kv::LoadMeter& meter_;
   std::vector<DatabaseMetrics> metrics_;  // by database
+  obs::Counter& expired_;
+  uint64_t expired_before_ = 0;  // the group's count at the last report
   std::optional<uint64_t> term_;
   SteadyTime began_, settled_, advanced_, slot_stats_due_;
   exec::SlotSet owned_;

@@ -92,6 +92,18 @@ TEST_F(WeigherTest, ASlotThatArrivesHasItsRateWithinSecondsAndOldLoadFades) {
   EXPECT_LT(Work(2, 90).heavy(1).weight().load_us(), 5000U);
 }
 
+TEST_F(WeigherTest, CountsOnlyTheKeysThatExpireWhileThisServerLeads) {
+  for (const uint64_t inherited : {100U, 200U}) {
+    holdings_.expired_keys = inherited;
+    Report();
+    holdings_.expired_keys += 3;
+    Report();
+    Report();
+    weigher_.StopLeading();
+  }
+  EXPECT_EQ(metrics_.AddCounter("kdb_shard_expired_keys_total", "").Value(), 6);
+}
+
 TEST_F(WeigherTest, SendsTheStatsOfUsedSlotsEveryFiveSeconds) {
   Report();
   EXPECT_TRUE(report_.has_slot_stats());
