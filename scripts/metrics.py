@@ -1,8 +1,10 @@
 #!/usr/bin/env python3
-"""Checks pkg/obs/metrics.txt, the list of all metrics, against the code; --write makes it anew.
+"""Checks the tables of docs/metrics.md against the code; --write generates them.
 
 A metric is a string literal "kdb_..." or "process_..." followed by its help text, as an argument or as the next constant. Counters, and only
 they, end in _total; latencies end in _seconds.
+
+In the page, each table follows a line `<!-- metrics: PREFIX... -->`. A metric goes into the table with the longest matching prefix.
 """
 
 import pathlib
@@ -12,10 +14,20 @@ import sys
 STRING = r'"((?:[^"\\]|\\.)*)"'
 NAME = r'"((?:kdb|process)_[a-z0-9_]+)"'
 METRIC = re.compile(NAME + r'\s*[,;]\s*(?:constexpr char \w+\[\] =\s*)?((?:' + STRING + r'\s*)+)')
-LIST = pathlib.Path("pkg/obs/metrics.txt")
+TABLE = re.compile(r"^<!-- metrics: (.*) -->\n(?:\n(?:\|.*\n)+)?", re.MULTILINE)
+PAGE = pathlib.Path("docs/metrics.md")
 
 
-def registered(root):
+def type_of(name: str, source: str) -> str:
+    """Returns the Prometheus type of a metric that `source` registers."""
+    spellings = "|".join([f'"{name}"', *re.findall(rf'(\w+)\[\] =\s*"{name}"', source)])
+    if re.search(rf"Add(?:Latency|Sizes)\(\s*(?:{spellings}),", source):
+        return "histogram"
+    return "counter" if name.endswith("_total") else "gauge"
+
+
+def registered(root: pathlib.Path) -> tuple[dict[str, str], list[str]]:
+    """Returns each metric's table row by name, and the violations of the naming rules."""
     metrics, errors = {}, []
     for path in sorted(path for folder in ("pkg", "operator", "cmd") for path in root.glob(f"{folder}/**/*.[ch]*")):
         if path.name.endswith("_test.cc"):
@@ -23,9 +35,9 @@ def registered(root):
         text = path.read_text()
         found = METRIC.findall(text)
         for name in set(re.findall(NAME, text)) - {match[0] for match in found}:
-            errors.append(f"{path}: {name} has no help text behind it")
+            errors.append(f"{path}: {name} has no help text after it")
         for name, help_text, _ in found:
-            metrics[name] = f"{name}: {''.join(re.findall(STRING, help_text))}"
+            metrics[name] = f"| `{name}` | {type_of(name, text)} | {''.join(re.findall(STRING, help_text)).rstrip('.')} |\n"
         for name in re.findall(r'AddCounter\(\s*"([^"]+)"', text):
             if not name.endswith("_total"):
                 errors.append(f"{path}: {name}: a counter's name ends in _total")
@@ -35,16 +47,27 @@ def registered(root):
     return metrics, errors
 
 
-def main():
-    root = pathlib.Path(".")
-    metrics, errors = registered(root)
-    lines = [metrics[name] for name in sorted(metrics)]
+def with_tables(page: str, metrics: dict[str, str]) -> tuple[str, list[str]]:
+    """Returns the page with new tables, and the metrics that fit no table."""
+    prefixes = " ".join(TABLE.findall(page)).split()
+    prefix_of = {name: max(filter(name.startswith, prefixes), key=len, default="") for name in sorted(metrics)}
+
+    def table(match: re.Match[str]) -> str:
+        rows = "".join(metrics[name] for name, prefix in prefix_of.items() if prefix in match[1].split())
+        return f"<!-- metrics: {match[1]} -->\n\n| Metric | Type | Meaning |\n| --- | --- | --- |\n{rows}"
+
+    return TABLE.sub(table, page), [name for name, prefix in prefix_of.items() if not prefix]
+
+
+def main() -> int:
+    metrics, errors = registered(pathlib.Path("."))
+    page, unplaced = with_tables(PAGE.read_text(), metrics)
+    errors += [f"{PAGE}: no table has a prefix of {name}" for name in unplaced]
     if "--write" in sys.argv:
-        LIST.write_text("\n".join(lines) + "\n")
-    listed = LIST.read_text().splitlines()
-    errors += [f"{LIST}: lacks: {line}" for line in lines if line not in listed]
-    errors += [f"{LIST}: no such metric in the code: {line}" for line in listed if line not in lines]
-    print("\n".join(errors) if errors else f"metrics: {len(lines)} listed, all in the code")
+        PAGE.write_text(page)
+    if page != PAGE.read_text():
+        errors.append(f"{PAGE} differs from the code: run scripts/metrics.py --write")
+    print("\n".join(errors) if errors else f"metrics: {len(metrics)} listed, all in the code")
     return 1 if errors else 0
 
 
