@@ -1,10 +1,12 @@
 #!/usr/bin/env python3
 """dashboards.py ROOT: checks the Grafana dashboards and alert rules of charts/eraftkdb-operator.
 
-Every query may use only metrics of pkg/obs/metrics.txt, recorded series, and `up`. Variables of queries exist, and panels have a
-unit and ids of their own. No stat looks healthy without data. Each alert has a test, and a runbook_url that leads to a heading.
+Every query may use only the code's metrics, recorded series, `up` and `ALERTS`. Variables of queries exist, and panels have a
+unit and ids of their own. Each dashboard's first row shows problems, and no stat looks healthy without data.
+Each alert has a test, and a section of docs/alerts.md that states its severity and delay.
 """
 
+import itertools
 import json
 import pathlib
 import re
@@ -15,9 +17,10 @@ from typing import Any
 import yaml  # type: ignore[import]  # Debian has no stubs for it
 
 import links
+import metrics
 
 CHART = pathlib.Path("charts/eraftkdb-operator")
-METRICS = pathlib.Path("pkg/obs/metrics.txt")
+FIRST_ROW = "Is anything wrong?"
 ALERT_TESTS = pathlib.Path("charts/testdata/alerts_test.yaml")
 PARTS_OF_HISTOGRAM = re.compile(r"_(bucket|sum|count)$")
 
@@ -53,7 +56,7 @@ def stat_faults(panel: dict[str, Any]) -> Iterator[str]:
 def dashboard_faults(dashboard: dict[str, Any], known: set[str]) -> Iterator[str]:
     """What is wrong with a dashboard."""
     variables = {variable["name"] for variable in dashboard["templating"]["list"]}
-    panels = dashboard["panels"]
+    panels = [panel for top in dashboard["panels"] for panel in [top, *top.get("panels", [])]]
     if len({panel["id"] for panel in panels}) < len(panels):
         yield "two panels have the same id"
     for panel in panels:
@@ -72,6 +75,26 @@ def dashboard_faults(dashboard: dict[str, Any], known: set[str]) -> Iterator[str
                 yield f"{panel['title']}: {fault}"
 
 
+def first_row_faults(dashboard: dict[str, Any]) -> Iterator[str]:
+    """Checks that the dashboard begins with an open row that can show a problem."""
+    row, *rest = dashboard["panels"]
+    if (row["type"], row["title"], row.get("collapsed")) != ("row", FIRST_ROW, False):
+        yield f"must begin with the open row {FIRST_ROW!r}"
+    elif '"red"' not in json.dumps(list(itertools.takewhile(lambda panel: panel["type"] != "row", rest))):
+        yield "no panel of the first row can turn red"
+
+
+def runbook_faults(alerts: list[dict[str, Any]], page: str) -> Iterator[str]:
+    """Compares the sections of docs/alerts.md with the alert rules."""
+    sections = dict(re.findall(r"^#+ (Kdb\w+)\n+(.*)", page, re.MULTILINE))
+    for rule in alerts:
+        delay = re.sub(r"(?<=\d)(?=[a-z])", " ", rule.get("for", "")).replace("m", "min")
+        opening = f"**{rule['labels'].get('severity', '').capitalize()}, after {delay}.**"
+        if not sections.pop(rule["alert"], "").startswith(opening):
+            yield f"{rule['alert']}: needs a section that begins with {opening}"
+    yield from (f"{name}: no such alert" for name in sections)
+
+
 def alert_faults(rule: dict[str, Any], known: set[str], root: pathlib.Path, tests: str) -> Iterator[str]:
     """What is wrong with an alert rule. `tests` is the text of promtool's tests."""
     yield from unknown_metrics(rule["expr"], known)
@@ -88,14 +111,16 @@ def alert_faults(rule: dict[str, Any], known: set[str], root: pathlib.Path, test
 
 def main() -> int:
     root = pathlib.Path(sys.argv[1] if len(sys.argv) > 1 else ".")
-    known = {line.split(":")[0] for line in (root / METRICS).read_text().splitlines()} | {"up"}
+    known = {*metrics.registered(root)[0], "up", "ALERTS"}
     rules = [rule for group in yaml.safe_load((root / CHART / "files/alerts.yaml").read_text())["groups"] for rule in group["rules"]]
     known |= {rule["record"] for rule in rules if "record" in rule}
     tests = (root / ALERT_TESTS).read_text()
-    faults = []
+    alerts = [rule for rule in rules if "alert" in rule]
+    faults = [f"docs/alerts.md: {fault}" for fault in runbook_faults(alerts, (root / "docs/alerts.md").read_text())]
     dashboards = sorted((root / CHART / "dashboards").glob("*.json"))
     for path in dashboards:
-        faults += [f"{path.name}: {fault}" for fault in dashboard_faults(json.loads(path.read_text()), known)]
+        dashboard = json.loads(path.read_text())
+        faults += [f"{path.name}: {fault}" for fault in [*dashboard_faults(dashboard, known), *first_row_faults(dashboard)]]
     for rule in rules:
         if "record" in rule:
             faults += [f"{rule['record']}: {fault}" for fault in unknown_metrics(rule["expr"], known)]

@@ -34,6 +34,28 @@ class DashboardsTest(unittest.TestCase):
         board = {"templating": {"list": [{"name": "pod"}]}, "panels": rows}
         self.assertEqual(list(dashboards.dashboard_faults(board, KNOWN)), ["B: no such variable: host"])
 
+    def test_checks_the_panels_of_a_folded_row(self) -> None:
+        panel = {"id": 2, "title": "B", "type": "table", "fieldConfig": {"unit": "s"}, "targets": [{"expr": "kdb_x"}]}
+        board = {"templating": {"list": []}, "panels": [{"id": 1, "title": "A", "type": "row", "panels": [panel]}]}
+        self.assertEqual(list(dashboards.dashboard_faults(board, KNOWN)), ["B: no such metric: kdb_x"])
+
+    def test_the_first_row_is_open_and_can_turn_red(self) -> None:
+        row = {"type": "row", "title": "Is anything wrong?", "collapsed": False}
+        stat = {"type": "stat", "title": "A", "steps": [{"color": "red"}]}
+        self.assertEqual(list(dashboards.first_row_faults({"panels": [row, stat]})), [])
+        self.assertEqual(list(dashboards.first_row_faults({"panels": [row, row, stat]})), ["no panel of the first row can turn red"])
+        for first in (stat, {**row, "collapsed": True}):
+            self.assertEqual(list(dashboards.first_row_faults({"panels": [first, stat]})),
+                             ["must begin with the open row 'Is anything wrong?'"])
+
+    def test_the_runbook_has_each_alert_with_its_severity_and_delay(self) -> None:
+        alerts = [{"alert": "KdbA", "for": "10m", "labels": {"severity": "warning"}}]
+        page = "### KdbA\n\n**Warning, after 10 min.** Text.\n"
+        wrong = "KdbA: needs a section that begins with **Warning, after 10 min.**"
+        self.assertEqual(list(dashboards.runbook_faults(alerts, page)), [])
+        self.assertEqual(list(dashboards.runbook_faults(alerts, page.replace("10", "5"))), [wrong])
+        self.assertEqual(list(dashboards.runbook_faults(alerts, page.replace("KdbA", "KdbB"))), [wrong, "KdbB: no such alert"])
+
     def test_refuses_a_stat_that_looks_healthy_without_data(self) -> None:
         panel = {"fieldConfig": {"defaults": {"thresholds": {"steps": [{"color": "text"}, {"color": "green", "value": 0}]}}},
                  "targets": [{"expr": "sum(kdb_a)", "instant": True}]}

@@ -51,7 +51,7 @@ tests:
           - exp_labels: {severity: critical, namespace: a, app_kubernetes_io_instance: my, app_kubernetes_io_component: shard, kdb_eraft_io_group: "1"}
             exp_annotations:
               summary: "my: the group shard 1 has no leader. Start the members that are down; `kdbctl status` names them."
-              description: A majority of members must be up. If most volumes of a shard group are gone for good, follow docs/rescue.md.
+              description: A majority of members must be up. If most volumes of a shard group are gone for good, follow docs/disaster-recovery.md.
               runbook_url: docs/alerts.md#kdbgroupwithoutleader
 
   - name: a group and the operator vanish together
@@ -416,7 +416,7 @@ tests:
           - exp_labels: {severity: critical, namespace: a, app_kubernetes_io_instance: my, kdb_eraft_io_group: "1"}
             exp_annotations:
               summary: "my: replicas of group 1 gave different results, at log entry 123456789 or later. Keep all data directories and logs."
-              description: If a majority agrees, the member that differs is quarantined. Otherwise all members go on.
+              description: If a majority agrees, the member that differs is quarantined. Otherwise all members keep running.
               runbook_url: docs/alerts.md#kdbresultsdiffer
       - {eval_time: 25m, alertname: KdbResultsDiffer}
 
@@ -481,13 +481,13 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, app_kubernetes_io_instance: still}
             exp_annotations:
-              summary: "still: a move of slots does not advance. `kdbctl moves` says what it waits for."
-              description: Remove the cause, or cancel the move.
+              summary: "still: a slot migration is stuck. `kdbctl moves` shows the cause."
+              description: Remove the cause, or cancel the migration.
               runbook_url: docs/alerts.md#kdbmovestuck
           - exp_labels: {severity: warning, app_kubernetes_io_instance: failing}
             exp_annotations:
-              summary: "failing: a move of slots does not advance. `kdbctl moves` says what it waits for."
-              description: Remove the cause, or cancel the move.
+              summary: "failing: a slot migration is stuck. `kdbctl moves` shows the cause."
+              description: Remove the cause, or cancel the migration.
               runbook_url: docs/alerts.md#kdbmovestuck
       - {eval_time: 25m, alertname: KdbMoveStuck}
 
@@ -506,7 +506,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, pod: stuck}
             exp_annotations:
-              summary: The group that stuck leads has lent slots to a command across groups, and cannot get them back.
+              summary: The group that stuck leads has slots locked by a stuck cross-shard transaction.
               description: Commands on these slots time out. Check that the other groups have leaders.
               runbook_url: docs/alerts.md#kdbloanstuck
 
@@ -528,7 +528,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, namespace: shop, app_kubernetes_io_instance: forgotten}
             exp_annotations:
-              summary: "forgotten: the hold on expiry ends within 30 minutes. Extend it, or release it."
+              summary: "forgotten: the expiry pause ends within 30 minutes. Extend or release the pause."
               description: If an import is still running, keys that its source has renewed will be lost.
               runbook_url: docs/alerts.md#kdbexpiryholdends
       - {eval_time: 62m, alertname: KdbExpiryHoldEnds}
@@ -551,12 +551,12 @@ tests:
           - exp_labels: {severity: warning, namespace: shop, app_kubernetes_io_instance: old}
             exp_annotations:
               summary: "old: a certificate expires soon. Renew it."
-              description: After that, new connections fail.
+              description: Once the certificate expires, new connections fail.
               runbook_url: docs/alerts.md#kdbcertificateexpires
           - exp_labels: {severity: warning, namespace: shop, app_kubernetes_io_instance: admin}
             exp_annotations:
               summary: "admin: a certificate expires soon. Renew it."
-              description: After that, new connections fail.
+              description: Once the certificate expires, new connections fail.
               runbook_url: docs/alerts.md#kdbcertificateexpires
       - eval_time: 15m
         alertname: KdbCertificateNotLoaded
@@ -564,7 +564,7 @@ tests:
           - exp_labels: {severity: warning, pod: b}
             exp_annotations:
               summary: "b cannot load its new certificate. Its log names the file and the cause."
-              description: It goes on with the old one, but it could not start again.
+              description: The server keeps using the old certificate, but would fail to restart.
               runbook_url: docs/alerts.md#kdbcertificatenotloaded
 
   - name: backups, the archive and verifications alert by age, also if there never was one
@@ -638,3 +638,37 @@ tests:
           - {value: 1, labels: '{alertname="KdbDatabaseNearlyFull", severity="warning", namespace="a", app_kubernetes_io_instance="my", database="1"}'}
           - {value: 1, labels: '{alertname="KdbDatabaseFull", severity="critical", namespace="a", app_kubernetes_io_instance="my", database="1"}'}
       - {eval_time: 21m, expr: *firing}
+
+  - name: without an operator, a stuck or dead archiver alerts, and is no group that lacks a leader
+    interval: 1m
+    input_series:
+      - {series: 'up{namespace="a", app_kubernetes_io_instance="fine", app_kubernetes_io_name="eraftkdb", app_kubernetes_io_component="archive"}', values: 1x30}
+      - {series: 'kdb_backup_window_end_timestamp_seconds{namespace="a", app_kubernetes_io_instance="fine", app_kubernetes_io_name="eraftkdb", app_kubernetes_io_component="archive"}', values: 0+60x30}
+      - {series: 'up{namespace="a", app_kubernetes_io_instance="stuck", app_kubernetes_io_name="eraftkdb", app_kubernetes_io_component="archive"}', values: 1x30}
+      - {series: 'kdb_backup_window_end_timestamp_seconds{namespace="a", app_kubernetes_io_instance="stuck", app_kubernetes_io_name="eraftkdb", app_kubernetes_io_component="archive"}', values: 0+60x5 300x25}
+      - {series: 'up{namespace="a", app_kubernetes_io_instance="dead", app_kubernetes_io_name="eraftkdb", app_kubernetes_io_component="archive"}', values: 1x5 0x25}
+      - {series: 'kdb_backup_window_end_timestamp_seconds{namespace="a", app_kubernetes_io_instance="dead", app_kubernetes_io_name="eraftkdb", app_kubernetes_io_component="archive"}', values: 0+60x5 stale}
+      - {series: 'up{namespace="a", app_kubernetes_io_instance="removed", app_kubernetes_io_name="eraftkdb", app_kubernetes_io_component="archive"}', values: 1x5 stale}
+      - {series: 'kdb_backup_window_end_timestamp_seconds{namespace="a", app_kubernetes_io_instance="removed", app_kubernetes_io_name="eraftkdb", app_kubernetes_io_component="archive"}', values: 0+60x5 stale}
+    promql_expr_test:
+      - {eval_time: 10m, expr: *firing}
+      - eval_time: 25m
+        expr: *firing
+        exp_samples:
+          - {value: 1, labels: '{alertname="KdbArchiveBehind", severity="warning", namespace="a", app_kubernetes_io_instance="stuck", of="archive"}'}
+          - {value: 1, labels: '{alertname="KdbArchiveBehind", severity="warning", namespace="a", app_kubernetes_io_instance="dead", of="archive"}'}
+          - {value: 1, labels: '{alertname="KdbServerDown", severity="warning", namespace="a", app_kubernetes_io_instance="dead", app_kubernetes_io_name="eraftkdb", app_kubernetes_io_component="archive"}'}
+
+  - name: without an operator, a gap alerts for an hour, also one from before the first scrape
+    interval: 1m
+    input_series:
+      - {series: 'kdb_backup_archive_gaps_total{namespace="a", app_kubernetes_io_instance="later", app_kubernetes_io_name="eraftkdb", app_kubernetes_io_component="archive"}', values: 0x9 1x70}
+      - {series: 'kdb_backup_archive_gaps_total{namespace="a", app_kubernetes_io_instance="start", app_kubernetes_io_name="eraftkdb", app_kubernetes_io_component="archive"}', values: 1x80}
+      - {series: 'process_start_time_seconds{namespace="a", app_kubernetes_io_instance="start", app_kubernetes_io_name="eraftkdb", app_kubernetes_io_component="archive"}', values: 0x80}
+    promql_expr_test:
+      - eval_time: 30m
+        expr: *firing
+        exp_samples:
+          - {value: 1, labels: '{alertname="KdbArchiveGap", severity="warning", namespace="a", app_kubernetes_io_instance="later"}'}
+          - {value: 1, labels: '{alertname="KdbArchiveGap", severity="warning", namespace="a", app_kubernetes_io_instance="start"}'}
+      - {eval_time: 75m, expr: *firing}

@@ -1,5 +1,5 @@
 # Alert rules for Prometheus. The chart makes a PrometheusRule of them; elsewhere, name this file in rule_files.
-# docs/monitoring.md says which labels the targets need. `promtool test rules charts/testdata/alerts_test.yaml` tests the rules.
+# docs/metrics.md says which labels the targets need. `promtool test rules charts/testdata/alerts_test.yaml` tests the rules.
 #
 # All rules are in one group, because later ones read what earlier ones record. A rule that reads its own series gets the result of
 # the previous evaluation. That is how it remembers pods that have vanished.
@@ -51,12 +51,17 @@ groups:
           )
 
       # 1 for a backup, archive or verification that is older than its limit. One that never happened has the time 0.
+      # Outside Kubernetes, the archiver reports for itself. A dead archiver counts for as long as it is a target.
       - record: kdb:backup_overdue
         expr: |
           group by (namespace, app_kubernetes_io_instance, of) (
             label_replace(label_replace(time() - kdb_cluster_backup_timestamp_seconds > kdb_cluster_backup_max_age_seconds,
               "namespace", "$1", "cluster_namespace", "(.*)"),
               "app_kubernetes_io_instance", "$1", "cluster_name", "(.*)")
+            or label_replace(
+              up{app_kubernetes_io_name="eraftkdb", app_kubernetes_io_component="archive"}
+              unless on (namespace, app_kubernetes_io_instance) time() - max_over_time(kdb_backup_window_end_timestamp_seconds[6m]) <= 300,
+              "of", "archive", "", "")
           )
 
       # A working operator reports this cluster, or it did until the cluster was deleted.
@@ -79,7 +84,7 @@ groups:
             unless on (namespace, app_kubernetes_io_instance) kdb:condition{type=~"Ready|Available", reason=~"Deleting|Hibernated"}
             or (
               kdb_raft_is_leader
-              or up{app_kubernetes_io_name="eraftkdb"} == 0
+              or up{app_kubernetes_io_name="eraftkdb", app_kubernetes_io_component!="archive"} == 0
               or up{app_kubernetes_io_name="eraftkdb", app_kubernetes_io_component="proxy"}
               or (
                 kdb:needed unless (
@@ -148,7 +153,7 @@ groups:
           summary: >-
             {{ $labels.app_kubernetes_io_instance }}: the group {{ $labels.app_kubernetes_io_component }}
             {{ $labels.kdb_eraft_io_group }} has no leader. Start the members that are down; `kdbctl status` names them.
-          description: A majority of members must be up. If most volumes of a shard group are gone for good, follow docs/rescue.md.
+          description: A majority of members must be up. If most volumes of a shard group are gone for good, follow docs/disaster-recovery.md.
           runbook_url: docs/alerts.md#kdbgroupwithoutleader
 
       - alert: KdbNoProxy
@@ -202,8 +207,8 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.app_kubernetes_io_instance }}: a rolling restart has made no step for 10 minutes."
-          description: The condition Stalled says what it waits for. Remove the cause, or take the change back.
+          summary: "{{ $labels.app_kubernetes_io_instance }}: a rolling restart has made no progress for 10 minutes."
+          description: The condition Stalled names the cause. Fix the cause, or roll the change back.
           runbook_url: docs/alerts.md#kdbrollstuck
 
       - alert: KdbClusterStalled
@@ -214,7 +219,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.app_kubernetes_io_instance }}: the operator cannot go on without help ({{ $labels.reason }})."
+          summary: "{{ $labels.app_kubernetes_io_instance }}: the operator needs an administrator ({{ $labels.reason }})."
           description: The message of the condition Stalled says what to do.
           runbook_url: docs/alerts.md#kdbclusterstalled
 
@@ -252,7 +257,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.pod }} is more than two minutes behind its group. Check its disk, CPU and network."
-          description: It cannot take over quickly if the leader fails.
+          description: The member cannot take over quickly if the leader fails.
           runbook_url: docs/alerts.md#kdbmemberlags
 
       - alert: KdbMemoryNearLimit
@@ -269,8 +274,8 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "The data of {{ $labels.pod }} is damaged. Check its disk."
-          description: The member is stopped, and the rest of its group goes on. The operator replaces it; elsewhere, you must.
+          summary: "The data of {{ $labels.pod }} is corrupt. Check its disk."
+          description: Leave the quarantined server running. The operator replaces the member; on Linux, run `kdbctl member replace`.
           runbook_url: docs/alerts.md#kdbreplicaquarantined
 
       - alert: KdbMemberLostLogEntries
@@ -281,7 +286,7 @@ groups:
           summary: >-
             A member of the group that {{ $labels.pod }} leads lost log entries that it had acknowledged.
             Check its disk, and replace the member; `kdbctl status` names it.
-          description: It no longer counts towards a majority.
+          description: The member no longer counts towards a majority.
           runbook_url: docs/alerts.md#kdbmemberlostlogentries
 
       - alert: KdbReplicasDiffer
@@ -294,7 +299,7 @@ groups:
           summary: >-
             Replicas of the group that {{ $labels.pod }} leads differ, and no majority agrees.
             Check the disks, and keep all data directories.
-          description: It is not known which replica is correct.
+          description: The database cannot tell which replica is correct.
           runbook_url: docs/alerts.md#kdbreplicasdiffer
 
       - alert: KdbResultsDiffer
@@ -307,7 +312,7 @@ groups:
           summary: >-
             {{ $labels.app_kubernetes_io_instance }}: replicas of group {{ $labels.kdb_eraft_io_group }} gave different results,
             at log entry {{ $value | printf "%.0f" }} or later. Keep all data directories and logs.
-          description: If a majority agrees, the member that differs is quarantined. Otherwise all members go on.
+          description: If a majority agrees, the member that differs is quarantined. Otherwise all members keep running.
           runbook_url: docs/alerts.md#kdbresultsdiffer
 
       - alert: KdbDiskFillingUp
@@ -315,7 +320,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The disk of {{ $labels.pod }} fills up. Free some space, or grow its volume."
+          summary: "The disk of {{ $labels.pod }} is filling up. Free some space, or grow its volume."
           description: At 92 % (disk-full), writes that grow data are refused.
           runbook_url: docs/alerts.md#kdbdiskfillingup
 
@@ -347,7 +352,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Database {{ $labels.database }} is full and refuses writes. Raise its limit."
-          description: Reads, deletions and the other databases go on.
+          description: Reads, deletions and the other databases still work.
           runbook_url: docs/alerts.md#kdbdatabasefull
 
       - alert: KdbDiskSlow
@@ -394,8 +399,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: >-
-            {{ $labels.app_kubernetes_io_instance }}: a move of slots does not advance. `kdbctl moves` says what it waits for.
-          description: Remove the cause, or cancel the move.
+            {{ $labels.app_kubernetes_io_instance }}: a slot migration is stuck. `kdbctl moves` shows the cause.
+          description: Remove the cause, or cancel the migration.
           runbook_url: docs/alerts.md#kdbmovestuck
 
       # A loan lasts milliseconds, and a leader settles that of a dead proxy within two seconds.
@@ -405,7 +410,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: >-
-            The group that {{ $labels.pod }} leads has lent slots to a command across groups, and cannot get them back.
+            The group that {{ $labels.pod }} leads has slots locked by a stuck cross-shard transaction.
           description: Commands on these slots time out. Check that the other groups have leaders.
           runbook_url: docs/alerts.md#kdbloanstuck
 
@@ -418,7 +423,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.app_kubernetes_io_instance }}: the hold on expiry ends within 30 minutes. Extend it, or release it."
+          summary: "{{ $labels.app_kubernetes_io_instance }}: the expiry pause ends within 30 minutes. Extend or release the pause."
           description: If an import is still running, keys that its source has renewed will be lost.
           runbook_url: docs/alerts.md#kdbexpiryholdends
 
@@ -441,7 +446,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.pod }} refuses clients, because max-clients is reached. Raise it, or start more proxies."
+          summary: "{{ $labels.pod }} refuses clients, because max-clients is reached. Raise max-clients, or start more proxies."
           description: Clients that are connected are served.
           runbook_url: docs/alerts.md#kdbclientsrefused
 
@@ -459,7 +464,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.app_kubernetes_io_instance }}: a certificate expires soon. Renew it."
-          description: After that, new connections fail.
+          description: Once the certificate expires, new connections fail.
           runbook_url: docs/alerts.md#kdbcertificateexpires
 
       - alert: KdbCertificateNotLoaded
@@ -468,7 +473,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.pod }} cannot load its new certificate. Its log names the file and the cause."
-          description: It goes on with the old one, but it could not start again.
+          description: The server keeps using the old certificate, but would fail to restart.
           runbook_url: docs/alerts.md#kdbcertificatenotloaded
 
       - alert: KdbBackupTooOld
@@ -510,17 +515,20 @@ groups:
           description: The message of the condition BackupHealthy has the error.
           runbook_url: docs/alerts.md#kdbbackupfails
 
+      # An archiver often finds a gap at its start, before the first scrape. Then its counter shows no increase.
       - alert: KdbArchiveGap
         expr: |
           group by (namespace, app_kubernetes_io_instance) (
             label_replace(label_replace(kdb_cluster_backup_archive_gaps > 0 unless kdb_cluster_backup_archive_gaps <= kdb_cluster_backup_archive_gaps offset 1h,
               "namespace", "$1", "cluster_namespace", "(.*)"), "app_kubernetes_io_instance", "$1", "cluster_name", "(.*)")
+            or increase(kdb_backup_archive_gaps_total[1h]) > 0
+            or (kdb_backup_archive_gaps_total > 0 and time() - process_start_time_seconds < 3600)
           )
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.app_kubernetes_io_instance }}: the archive has a gap."
-          description: The times in the gap cannot be restored. The archive takes a new full backup by itself.
+          description: The times in the gap cannot be restored. The archiver takes a new full backup on its own.
           runbook_url: docs/alerts.md#kdbarchivegap
 
       # The second part finds pods (their targets have the label `container`) whose operator was not seen for a day, or never.
@@ -531,7 +539,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: No operator works, or Prometheus does not scrape it.
+          summary: No operator is running, or Prometheus does not scrape the operator.
           description: The databases keep serving, but nothing is repaired or changed.
           runbook_url: docs/alerts.md#kdboperatorabsent
 
@@ -541,5 +549,5 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The operator in {{ $labels.namespace }} cannot watch some objects. Look at its log.
-          description: It does not see changes of the clusters that these objects belong to.
+          description: The operator misses changes to the clusters that these objects belong to.
           runbook_url: docs/alerts.md#kdboperatorwatchesfail
