@@ -27,9 +27,9 @@ std::string AbandonedAdvice(const std::string& dir, ServerKind kind) {
         dir);
   }
   return fmt::format(
-      "a rescue has abandoned this member's group, so it never votes or serves again. Keep this "
-      "server running until the rescue has ended: it may have the best copy. Then stop it, and "
-      "delete {} once you have checked the rescued data",
+      "a quorum-loss recovery (kdbctl rescue) has abandoned this member's group, so the member "
+      "never votes or serves again. Keep this server running until the recovery has ended: it may "
+      "have the best copy. Then stop it, and delete {} once you have checked the recovered data",
       dir);
 }
 

@@ -80,7 +80,7 @@ absl::StatusOr<std::optional<catalog::BirthCertificate>> LoadBirth(FileSystem& f
   KDB_RETURN_IF_ERROR(body.status());
   catalog::BirthCertificate birth;
   if (!birth.ParseFromString(*body) || !HasValidIds(birth)) {
-    return Refused(path, "it is not a birth certificate");
+    return Refused(path, "it is not a membership record");
   }
   if (FindMember(birth, uuid) == nullptr)
     return Refused(path, fmt::format("it does not name this directory's UUID {}", uuid));
@@ -180,27 +180,28 @@ absl::Status AcceptBirth(FileSystem& fs, const std::string& dir,
     if (SameBirth(held, certificate, identity->uuid)) return absl::OkStatus();
     return absl::FailedPreconditionError(
         fmt::format("directory {} (UUID {}) belongs permanently to cluster {}, group {}: it cannot "
-                    "accept a certificate of cluster {}, group {}",
+                    "accept a membership record of cluster {}, group {}",
                     dir, identity->uuid, held.cluster_id(), held.gid(), certificate.cluster_id(),
                     certificate.gid()));
   }
   const ServerKind wanted = certificate.gid() == 0 ? ServerKind::kMeta : ServerKind::kKv;
   if (identity->kind != wanted) {
     return absl::FailedPreconditionError(
-        fmt::format("directory {} (UUID {}) belongs to a {}: it cannot accept a certificate of "
-                    "cluster {} for a {}",
+        fmt::format("directory {} (UUID {}) belongs to a {}: it cannot accept a membership record "
+                    "of cluster {} for a {}",
                     dir, identity->uuid, ProgramOf(identity->kind), certificate.cluster_id(),
                     ProgramOf(wanted)));
   }
   if (FindMember(certificate, identity->uuid) == nullptr) {
     return absl::FailedPreconditionError(fmt::format(
-        "the certificate of cluster {}, group {} does not name the UUID {} of directory {}",
+        "the membership record of cluster {}, group {} does not name the UUID {} of directory {}",
         certificate.cluster_id(), certificate.gid(), identity->uuid, dir));
   }
   if (!HasValidIds(certificate)) {
-    return absl::FailedPreconditionError(fmt::format(
-        "the certificate of cluster {}, group {} names members without an id, or with the same id",
-        certificate.cluster_id(), certificate.gid()));
+    return absl::FailedPreconditionError(
+        fmt::format("the membership record of cluster {}, group {} names members without an id, or "
+                    "with the same id",
+                    certificate.cluster_id(), certificate.gid()));
   }
   KDB_RETURN_IF_ERROR(
       WriteSealed(fs, Join(dir, kBirthFile), kVersion, certificate.SerializeAsString()));

@@ -17,16 +17,15 @@ std::string PathIn(const std::string& dir) { return dir + "/quarantine"; }
 std::string AdviceFor(std::string_view reason) {
   if (NamesTrouble(reason, kHasLostWrites)) {
     return "This replica does not vote or serve. Do not empty or delete this directory before you "
-           "have copied it (docs/operations.md)";
+           "have copied it (docs/operations-reference.md#a-log-that-lost-its-end)";
   }
   return fmt::format(
       "This replica does not serve, because its data cannot be trusted. If the group has a leader, "
       "{}. Keep this server running until the group is healthy: it may still be needed {}",
       kReplaceMember,
-      NamesTrouble(reason, kLostLogEnd)
-          ? "for a rescue. A group's only member can go on without the lost writes: "
-            "--accept-data-loss"
-          : "to vote, or for a rescue");
+      NamesTrouble(reason, kLostLogEnd) ? "for a quorum-loss recovery. A group's only member can "
+                                          "go on without the lost writes: --accept-data-loss"
+                                        : "to vote, or for a quorum-loss recovery");
 }
 
 }  // namespace

@@ -48,7 +48,7 @@ void LevelWatch::Raise(uint32_t level) {
     }
     if (!in_force) return;  // whoever leads looks again
     raised_ = std::max(raised_.load(), level);
-    parts_.logger->info("apply level {} is in force: all members support it", level);
+    parts_.logger->info("feature version {} is in force: all members support it", level);
     RunWaiting();
   });
 }

@@ -58,7 +58,7 @@ void FillAbandoned(const datadir::DataDirectory& directory, shardpb::StatusReply
   reply->set_role("abandoned");
   reply->set_trouble(
       datadir::AbandonedAdvice(directory.path(), directory.identity().kind) +
-      (damaged ? ". Its data is damaged, so the rescue takes only what is whole" : ""));
+      (damaged ? ". Its data is damaged, so a recovery takes only the intact part" : ""));
   reply->set_trouble_code(damaged ? shardpb::StatusReply::QUARANTINED
                                   : shardpb::StatusReply::NOT_READY);
 }
@@ -190,7 +190,7 @@ absl::StatusOr<std::shared_ptr<GroupMember>> MemberAdmin::MemberOf(const std::st
   if (directory_.identity().birth.has_value()) {
     return absl::UnavailableError("the member is starting: retry the call");
   }
-  return absl::UnimplementedError("this server is passive: it has no birth certificate yet");
+  return absl::UnimplementedError("this server is passive: it has no membership record yet");
 }
 
 grpc::ServerUnaryReactor* MemberAdmin::TransferLeader(grpc::CallbackServerContext* context,

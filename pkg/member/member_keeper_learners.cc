@@ -51,7 +51,7 @@ void MemberKeeper::LookAt(const Situation& now, const catalog::Member& member) {
   Learner& learner = learners_.try_emplace(id, parts_.election_timeout).first->second;
   std::string waits_for;
   if (absl::Status told = Tell(member); !told.ok()) {
-    waits_for = fmt::format("it has no birth certificate yet: {}", std::string(told.message()));
+    waits_for = fmt::format("it has no membership record yet: {}", std::string(told.message()));
   } else if (const raft::ProgressStatus* progress = FindProgress(now.status, id)) {
     const raft::Index last = now.status.last_index;
     if (learner.catch_up.Observe(*progress, last, parts_.clock.Monotonic())) {
@@ -80,7 +80,7 @@ absl::Status MemberKeeper::Tell(const catalog::Member& member) {
   learner.tell_at = parts_.clock.Monotonic() + kTellAgainAfter;
   learner.told = learner.trouble.ok();
   if (learner.told) {
-    parts_.logger->info("the server at {} accepted its birth certificate as member {} of {}",
+    parts_.logger->info("the server at {} accepted its membership record as member {} of {}",
                         member.address(), member.id(), shard::GroupName(parts_.birth.gid()));
   }
   return learner.trouble;

@@ -53,7 +53,7 @@ absl::Status MemberServer::Listen(const std::vector<grpc::Service*>& services,
 absl::Status MemberServer::StartIfBorn() {
   const datadir::Identity identity = directory_->identity();
   if (!identity.birth.has_value()) {
-    env_.logger->info("{} is passive: it has no birth certificate yet", identity.uuid);
+    env_.logger->info("{} is passive: it has no membership record yet", identity.uuid);
   }
   return host_.StartIfBorn();
 }
@@ -86,7 +86,7 @@ absl::StatusOr<std::unique_ptr<GroupMember>> MemberServer::StartMember(
 void MemberServer::KeepVoteOf(GroupMember& member) {
   member.PrepareStop();
   const absl::Status kept = KeepVote(env_.fs, directory_->path(), member.engine());
-  if (!kept.ok()) env_.logger->warn("the member cannot go on voting: {}", kept.ToString());
+  if (!kept.ok()) env_.logger->warn("the member cannot keep voting: {}", kept.ToString());
 }
 
 std::unique_ptr<GroupMember> MemberServer::StartVoter() {
@@ -94,12 +94,13 @@ std::unique_ptr<GroupMember> MemberServer::StartVoter() {
   services.on_fatal = [this](const absl::Status& why) { host_.FailVoter(why); };
   auto voter = StartLogVoter(options_.member, directory_->identity(), services);
   if (!voter.ok()) {
-    env_.logger->warn("the member cannot go on voting: {}", voter.status().ToString());
+    env_.logger->warn("the member cannot keep voting: {}", voter.status().ToString());
     if (IsDamage(voter.status())) EndVote(voter.status());
     return nullptr;
   }
   if (*voter != nullptr) {
-    env_.logger->warn("the member's log is whole, so it goes on voting until it is replaced");
+    env_.logger->warn(
+        "the member's log is intact, so the member keeps voting until it is replaced");
   }
   return *std::move(voter);
 }
@@ -148,7 +149,7 @@ absl::Status MemberServer::Ready() const {
   if (identity.birth.has_value()) return absl::UnavailableError("the member is starting");
   return absl::UnavailableError(identity.kind == datadir::ServerKind::kMeta
                                     ? "passive: this meta server is not bootstrapped"
-                                    : "passive: this server has no birth certificate yet");
+                                    : "passive: this server has no membership record yet");
 }
 
 absl::Status MemberServer::Started() const {

@@ -107,7 +107,7 @@ absl::Status CatalogLog::AwaitRaise(SteadyTime deadline) {
   } else {
     return Passive();
   }
-  return outcome.WaitUntil(deadline).value_or(Late("the raise of the apply level"));
+  return outcome.WaitUntil(deadline).value_or(Late("the raise of the feature version"));
 }
 
 absl::Status CatalogLog::TransferLeader(raft::NodeId target, SteadyTime deadline) {

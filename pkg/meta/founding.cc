@@ -146,7 +146,7 @@ absl::StatusOr<std::string> Founding::Deliver(const catalog::BirthCertificate& b
   }
   if (2 * have > static_cast<size_t>(birth.members_size())) return birth.cluster_id();
   return absl::Status(first.code(),
-                      fmt::format("only {} of {} meta servers have the birth certificate: {}", have,
+                      fmt::format("only {} of {} meta servers have the membership record: {}", have,
                                   birth.members_size(), std::string(first.message())));
 }
 

@@ -32,11 +32,11 @@ Reconciler::Reconciler(const ReconcilerOptions& options, CatalogLog& log, StateH
       failures_(metrics.AddCounter("kdb_meta_reconcile_failures_total",
                                    "Reconcile passes over a group that left work undone")),
       moves_(metrics.AddGauge("kdb_meta_moves",
-                              "Moves of slots that have not ended; 0 unless this server leads")),
+                              "Unfinished slot migrations; 0 unless this server leads")),
       slots_left_(metrics.AddGauge("kdb_meta_move_slots_left",
-                                   "Slots that have yet to move; 0 unless this server leads")),
-      balance_moves_(
-          metrics.AddCounter("kdb_meta_balance_moves_total", "Moves that the balancer started")),
+                                   "Slots left to migrate; 0 unless this server leads")),
+      balance_moves_(metrics.AddCounter("kdb_meta_balance_moves_total",
+                                        "Slot migrations that the balancer started")),
       slot_too_heavy_(metrics.AddGauge(
           "kdb_meta_balance_slot_too_heavy",
           "1 if the balancer finds a slot too heavy for any group; 0 unless this server leads")),
@@ -227,8 +227,8 @@ absl::Status Reconciler::ReconcileGroup(const metalog::State& state, const catal
     metalog::Command command;
     command.mutable_mark_joined()->set_gid(group.gid());
     KDB_RETURN_IF_ERROR(Propose(command));
-    logger_->info("group {} has joined: {} of {} members have its certificate", group.gid(), has_it,
-                  birth->members_size());
+    logger_->info("group {} has joined: {} of {} members have its membership record", group.gid(),
+                  has_it, birth->members_size());
     Kick();  // for the rest, on the new state
   } else if (group.state() == catalog::Group::BORN) {
     return delivered;

@@ -23,7 +23,7 @@ std::string ProgressWatch::Tick(const raft::RaftStatus& status) {
   const bool log_stuck = commit_.IsStuck(status.commit, follows ? status.leader_commit : 0);
   const bool state_stuck = applied_.IsStuck(status.applied, status.commit);
   if (log_stuck) {
-    return fmt::format("this member {}: it hears its leader, but gets no entries after {}",
+    return fmt::format("this member {}: it hears from its leader, but gets no entries after {}",
                        kNoProgress, status.commit);
   }
   if (!state_stuck) return "";

@@ -63,8 +63,9 @@ absl::StatusOr<std::unique_ptr<wal::Wal>> OpenShortenedLog(const Options& option
   KDB_ASSIGN_OR_RETURN(auto log, OpenLog(options, fs, /*accept_loss=*/true, recovered));
   if (!recovered->accepted_loss.empty()) observer.OnLossAccepted(recovered->accepted_loss);
   if (applied.index <= recovered->last_index) return log;
-  observer.OnLossAccepted(fmt::format("the log ends with entry {}, but the state has all up to {}",
-                                      recovered->last_index, applied.index));
+  observer.OnLossAccepted(
+      fmt::format("the log ends with entry {}, but the state has applied all entries up to {}",
+                  recovered->last_index, applied.index));
   const raft::HardState hard_state{.term = std::max(recovered->hard_state.term, applied.term),
                                    .commit = applied.index};
   KDB_RETURN_IF_ERROR(log->Reset(applied.index, applied.term, hard_state));

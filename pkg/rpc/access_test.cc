@@ -216,8 +216,9 @@ TEST_F(AccessTest, TheServerRefusesOtherDomainsAndMissingRoles) {
       EXPECT_TRUE(absl::IsPermissionDenied(Call(*channel, path))) << path;
     }
   }
-  EXPECT_THAT(Log(), ::testing::HasSubstr("refused certificate \"admin\": kdb://other/admin is of "
-                                          "another domain than kdb://test/kv"));
+  EXPECT_THAT(Log(),
+              ::testing::HasSubstr("refused certificate \"admin\": kdb://other/admin belongs to "
+                                   "a domain other than kdb://test/kv"));
 }
 
 TEST_F(AccessTest, ACertificateIsCheckedAgainstTheHostAsItWasGiven) {

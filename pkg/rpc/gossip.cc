@@ -167,8 +167,10 @@ void Gossip::Learn(const Knowledge& own, const gossippb::View& other, const std:
   if (!IsOwnCluster(own, other.cluster_id())) return;
   const catalog::Catalog& catalog = other.catalog();
   if (IsOwnCluster(own, catalog.cluster_id()) && RankOf(catalog) > RankOf(*own.catalog)) {
-    logger_->info("{} knows of a recovery or rescue: it has catalog version {}, this process {}",
-                  from, catalog.version(), own.catalog->version());
+    logger_->info(
+        "{} reports a recovery of meta or of a shard group: it has catalog version {}, this "
+        "process {}",
+        from, catalog.version(), own.catalog->version());
     host_.on_catalog(catalog);
   }
   if (other.fenced() && !own.fenced && IsOwnPeer(own, other)) {

@@ -25,8 +25,8 @@ constexpr std::chrono::milliseconds kReleaseCheckTimeout{1000};
 
 absl::Status KnowsNoLimits(const std::string& address) {
   return absl::UnimplementedError(
-      fmt::format("the shard group of {} has servers of an older release, which know no limits "
-                  "for databases: upgrade all kv servers first",
+      fmt::format("the shard group of {} has servers of an older release, which do not support "
+                  "limits for databases: upgrade all kv servers first",
                   address));
 }
 
@@ -45,7 +45,7 @@ absl::Status CheckLimitLevel(
     const catalog::Group& group,
     absl::FunctionRef<absl::StatusOr<uint32_t>(const std::string& address)> level_at) {
   absl::Status older;
-  std::string cause = "no member reports an apply level";
+  std::string cause = "no member reports a feature version";
   for (const std::string& address : AddressesLeaderFirst(group)) {
     const absl::StatusOr<uint32_t> level = level_at(address);
     if (absl::IsCancelled(level.status())) return level.status();
@@ -56,15 +56,15 @@ absl::Status CheckLimitLevel(
     } else if (*level >= kLimitLevel) {
       return absl::OkStatus();
     } else if (*level > 0) {
-      older.Update(absl::UnimplementedError(fmt::format(
-          "group {} is at apply level {}, and limits need {}: upgrade all kv servers first, and "
-          "start or remove members that are down",
-          group.gid(), *level, kLimitLevel)));
+      older.Update(absl::UnimplementedError(
+          fmt::format("group {} is at feature version {}, and limits need {}: upgrade all kv "
+                      "servers first, and start or remove members that are down",
+                      group.gid(), *level, kLimitLevel)));
     }
   }
   if (!older.ok()) return older;
   return absl::UnavailableError(
-      fmt::format("cannot tell whether group {} knows limits ({}): check that its members run",
+      fmt::format("cannot tell whether group {} supports limits ({}): check that its members run",
                   group.gid(), cause));
 }
 

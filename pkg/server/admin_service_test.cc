@@ -89,7 +89,7 @@ TEST_F(AdminServiceTest, CallsForAnotherClusterAreRefused) {
 
 TEST_F(AdminServiceTest, CallsForTheMemberSayWhyThereIsNone) {
   EXPECT_THAT(TransferLeader(),
-              HasSubstr("this server is passive: it has no birth certificate yet"));
+              HasSubstr("this server is passive: it has no membership record yet"));
   BeBornInto("c1");
   EXPECT_THAT(TransferLeader(), HasSubstr("the member is starting: retry the call"));
   ASSERT_FALSE(directory_->EnterQuarantine(DamageError("a bad block")).ok());

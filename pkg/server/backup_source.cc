@@ -15,7 +15,7 @@ namespace kdb::server {
 BackupSource::BackupSource(const Parts& parts)
     : parts_(parts),
       hold_seconds_(parts.metrics.AddLatency(
-          "kdb_backup_hold_seconds", "Time for which the leader held writes for a backup's mark")),
+          "kdb_backup_hold_seconds", "Duration of the leader's write pause for a recovery point")),
       timers_(parts.executors.raft),
       reads_(parts.executors.catch_up) {}
 
@@ -101,9 +101,10 @@ bool BackupSource::EndHold(uint64_t hold) {
 // Writes may go on at once. The read only has to show that no other leader had logged any before.
 void BackupSource::Release(const backuppb::ReleaseRequest& request,
                            Done<backuppb::ReleaseReply> done) {
-  if (!EndHold(request.hold())) return done(absl::AbortedError("the hold had already ended"));
+  if (!EndHold(request.hold()))
+    return done(absl::AbortedError("the write pause had already ended"));
   parts_.node.Read([done = std::move(done)](const absl::Status& read) mutable {
-    if (!read.ok()) return done(absl::AbortedError("the leader changed during the hold"));
+    if (!read.ok()) return done(absl::AbortedError("the leader changed during the write pause"));
     done(backuppb::ReleaseReply());
   });
 }

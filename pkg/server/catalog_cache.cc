@@ -81,7 +81,7 @@ absl::Status CatalogCache::CheckClusterLocked(const std::string& cluster_id) con
   if (cluster_id_.empty() || cluster_id == cluster_id_) return absl::OkStatus();
   return absl::FailedPreconditionError(
       fmt::format("this server follows cluster {}, not {}: check which meta servers it is "
-                  "configured with. If it has no birth certificate yet and should change clusters, "
+                  "configured with. If it has no membership record yet and should change clusters, "
                   "stop it, remove {} and start it again",
                   cluster_id_, cluster_id, path_));
 }

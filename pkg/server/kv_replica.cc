@@ -237,12 +237,15 @@ void KvReplica::Write(std::string_view batch, ReplyDone done) {
   }
   const std::optional<exec::LogCalendar> calendar = proposer_.Calendar();
   if (!calendar) {
-    return done(Payload(Refusal(batch, header->seq, absl::UnavailableError("no log time yet"))));
+    return done(Payload(
+        Refusal(batch, header->seq,
+                absl::UnavailableError("the shard's replicated clock has not started yet"))));
   }
   if (const uint32_t one_in = one_in_.load(std::memory_order_relaxed);
       one_in > 1 && !OnlyEndsLoans(batch) &&
       throttled_.fetch_add(1, std::memory_order_relaxed) % one_in != 0) {
-    return done(Payload(Refusal(batch, header->seq, absl::UnavailableError("a move catches up"))));
+    return done(Payload(
+        Refusal(batch, header->seq, absl::UnavailableError("a slot migration is catching up"))));
   }
   std::string without_late_begins;
   if (imports_.RefuseLateBegins(batch, &without_late_begins)) batch = without_late_begins;
@@ -354,7 +357,7 @@ void KvReplica::ProposeStep(const kv::MoveStep& step, raftnode::ProposeDone done
 }
 
 void KvReplica::OnUnreadable(const absl::Status& why) {
-  OnFatal(WithContext("reading the state for a move or a loan", why));
+  OnFatal(WithContext("reading the state for a slot migration or a cross-shard transaction", why));
 }
 
 void KvReplica::FillReport(metapb::ReportRequest& report) const {

@@ -255,7 +255,7 @@ TEST_F(KvServerTest, EndsWhileCallsWaitForItsMember) {
 
 TEST_F(KvServerTest, ABirthMakesItReady) {
   EXPECT_THAT(server_->Ready().ToString(),
-              HasSubstr("passive: this server has no birth certificate"));
+              HasSubstr("passive: this server has no membership record"));
   EXPECT_TRUE(server_->Started().ok());
   Bear();
   while (!server_->Ready().ok()) std::this_thread::yield();
@@ -301,7 +301,7 @@ TEST_F(KvServerTest, AFencedLeaderServesOnlyItsCopyAndSaysWhy) {
                 ::testing::AllOf(::testing::Gt(0), ::testing::Le(state.last_index())));
     EXPECT_EQ(Status().role(), "abandoned");
     EXPECT_THAT(Status().trouble(), HasSubstr("delete " + dir_ / "kv"));
-    EXPECT_THAT(server_->Ready().ToString(), HasSubstr("a rescue has abandoned"));
+    EXPECT_THAT(server_->Ready().ToString(), HasSubstr("(kdbctl rescue) has abandoned"));
     EXPECT_TRUE(server_->Started().ok());
     Start(kNobody);
   }
@@ -341,7 +341,7 @@ TEST_F(KvServerTest, AQuarantinedMemberIsFencedToo) {
 
 TEST_F(KvServerTest, APassiveServerRefusesAnAbandonedGroup) {
   RestartWithCached(AbandoningCatalog());
-  EXPECT_THAT(OfferBirth().ToString(), HasSubstr("a rescue has abandoned group 1"));
+  EXPECT_THAT(OfferBirth().ToString(), HasSubstr("recovery has abandoned group 1"));
   EXPECT_EQ(Status().role(), "passive");
 }
 

@@ -11,9 +11,9 @@ std::string Describe(int64_t ahead_ms) {
   // It comes back by 1 per mille.
   const double days = static_cast<double>(ahead_ms) / 86'400;
   return fmt::format(
-      "log time is {} s ahead of the clocks, because most members' clocks were ahead or have been "
-      "set back: check their time synchronization. Expiry times are converted until log time is "
-      "correct again, in {:.1f} days",
+      "the shard's replicated clock is {} s ahead of the members' clocks, because most members' "
+      "clocks were ahead or have been set back: check their time synchronization. Expiry times are "
+      "converted until the replicated clock is correct again, in {:.1f} days",
       ahead_ms / 1000, days);
 }
 
@@ -25,8 +25,9 @@ LogTimeWatch::LogTimeWatch(Proposer& proposer, obs::Logger logger, obs::Registry
       clock_skew_(metrics.AddGauge(
           "kdb_clock_skew_seconds",
           "On the leader: largest difference between a member's wall clock and the median")),
-      ahead_(metrics.AddGauge("kdb_log_time_ahead_seconds",
-                              "On the leader: how far log time is ahead of the members' clocks")) {}
+      ahead_(metrics.AddGauge(
+          "kdb_log_time_ahead_seconds",
+          "On the leader: how far the shard's replicated clock is ahead of the members' clocks")) {}
 
 void LogTimeWatch::Look() {
   clock_skew_.Set(static_cast<double>(proposer_.SkewMs()) / 1000);
@@ -38,7 +39,8 @@ void LogTimeWatch::Look() {
   const std::string trouble = right ? "" : Describe(ahead_ms);
   const bool was_right = SetTrouble(trouble).empty();
   if (right && was_right) return;
-  if (right) logger_->info("log time is correct again, or another member leads");
+  if (right)
+    logger_->info("the shard's replicated clock is correct again, or another member leads");
   if (was_right) logger_->warn("{}", trouble);
   // The next leader goes on from the last entry. Time that is lost then makes log time less ahead,
   // and what expires at a certain time does so that much later. A rescue finds the calendar in the

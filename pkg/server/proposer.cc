@@ -75,7 +75,7 @@ absl::StatusOr<uint64_t> Proposer::Hold(raftnode::ProposeDone done) {
   if (node_ == nullptr || leads_in_ == 0 || !log_clock_.Synced()) {
     return absl::UnavailableError("this member does not lead, or has only just been elected");
   }
-  if (hold_ != 0) return absl::UnavailableError("another backup is taking its mark");
+  if (hold_ != 0) return absl::UnavailableError("another backup is recording its recovery point");
   ProposeLocked(kv::EntryKind::kTick, {}, {}, std::move(done));
   // The term keeps the number apart from those of an earlier start.
   return hold_ = leads_in_ << 32 | ++holds_;

@@ -50,7 +50,7 @@ uint16_t ClusterSlot(std::string_view key) { return Crc16(HashTag(key)) & (kClus
 absl::StatusOr<std::vector<Slot>> ParseSlots(std::string_view text) {
   if (text.size() > kMaxListBytes) {
     return absl::InvalidArgumentError(
-        fmt::format("slots: a list of {} bytes; the limit is {}: say ranges, as in 0-{}",
+        fmt::format("slots: a list of {} bytes; the limit is {}: use ranges, as in 0-{}",
                     text.size(), kMaxListBytes, kSlots - 1));
   }
   std::bitset<kSlots> slots;

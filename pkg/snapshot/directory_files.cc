@@ -74,7 +74,7 @@ absl::StatusOr<std::string> PathOfListed(const std::string& name) {
     return fmt::format("{}/{}", name.substr(0, dot), name.substr(dot + 1));
   }
   return absl::InvalidArgumentError(
-      fmt::format("'{}' is no file of a data directory", absl::CHexEscape(name)));
+      fmt::format("'{}' is not a file of a data directory", absl::CHexEscape(name)));
 }
 
 absl::StatusOr<std::string> ReadListed(FileSystem& fs, const std::string& dir,

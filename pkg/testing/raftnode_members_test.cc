@@ -36,7 +36,7 @@ TEST_F(MembersTest, AServerIsToldAgainAndAgainAlsoByTheNextLeader) {
   EXPECT_EQ(*Add("m4"), 4u);
   cluster_.loop.RunFor(seconds(2));
   EXPECT_EQ(Text(), "voters 1,2,3, learner 4");
-  EXPECT_THAT(WaitsFor(4), HasSubstr("no birth certificate yet: connection refused"));
+  EXPECT_THAT(WaitsFor(4), HasSubstr("no membership record yet: connection refused"));
   EXPECT_GE(servers_.told, 3);
   EXPECT_LE(servers_.told, 6);
   const NodeId old = cluster_.AwaitLeader().id();

@@ -174,7 +174,7 @@ absl::StatusOr<Role> Context::RoleOf(const std::vector<std::string>& uris) const
   KDB_ASSIGN_OR_RETURN(const Identity peer, IdentityOf(uris));
   if (peer.domain == identity_.domain) return peer.role;
   return absl::PermissionDeniedError(
-      fmt::format("{} is of another domain than {}", peer.Uri(), identity_.Uri()));
+      fmt::format("{} belongs to a domain other than {}", peer.Uri(), identity_.Uri()));
 }
 
 }  // namespace kdb::tls

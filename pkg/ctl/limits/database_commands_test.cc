@@ -123,7 +123,7 @@ TEST_F(DatabaseCommandsTest, OnlyAFirstLimitNeedsTheLevelOfEveryGroup) {
   EXPECT_EQ(Set({.database = "2", .when_full = "refuse"}), "OK");
   EXPECT_EQ(Set({.database = "2", .max_size = "none"}), "OK");
   const LimitArgs first = {.database = "2", .max_size = "5G"};
-  EXPECT_THAT(Set(first), HasSubstr("group 2 is at apply level 12"));
+  EXPECT_THAT(Set(first), HasSubstr("group 2 is at feature version 12"));
   groups_[1].level = kLimitLevel;
   groups_[1].code = grpc::StatusCode::UNIMPLEMENTED;
   EXPECT_THAT(Set(first), HasSubstr("upgrade all kv servers"));

@@ -39,7 +39,7 @@ std::string UpkeepOf(const catalog::Group& group) {
 
 // Empty if nothing in the catalog pauses the balancer.
 std::string OtherWorkIn(const catalog::Catalog& catalog, const std::set<uint64_t>& owners) {
-  if (catalog.has_rescue()) return "a rescue is under way";
+  if (catalog.has_rescue()) return "a quorum-loss recovery is under way";
   if (owners.contains(0)) return "some slots have no owner, as during a restore";
   if (catalog.plan_due() || !catalog.moves().empty()) return "slots are moving";
   for (const catalog::Group& group : catalog.groups()) {
@@ -100,8 +100,9 @@ struct VerdictText {
     const uint64_t gid = verdict.gid;
     switch (verdict.kind) {
       case Kind::kTooSmall:
-        return BalanceStatusOf(BalanceStatus::BALANCED,
-                               "the cluster has too little data and load for a move to pay");
+        return BalanceStatusOf(
+            BalanceStatus::BALANCED,
+            "the cluster has too little data and load to be worth a slot migration");
       case Kind::kBalanced:
         return BalanceStatusOf(BalanceStatus::BALANCED, "no group " + above);
       case Kind::kWatching:
@@ -112,10 +113,10 @@ struct VerdictText {
       case Kind::kUneven:
         return BalanceStatusOf(
             BalanceStatus::UNEVEN,
-            fmt::format(
-                "group {} {}, but no single move would help for long: its slots are too large, "
-                "pinned or resting, or other groups lack room. See kdbctl rebalance --dry-run",
-                gid, above),
+            fmt::format("group {} {}, but no single slot migration would help for long: its slots "
+                        "are too large, pinned or recently moved, or other groups lack room. See "
+                        "kdbctl rebalance --dry-run",
+                        gid, above),
             gid);
       case Kind::kSlotTooHeavy:
         break;
@@ -169,7 +170,7 @@ std::optional<metalog::Command> AutoBalance::LookLocked(const catalog::Catalog& 
     balancer_->Interrupt();
     status_ = pause.empty() ? BalanceStatusOf(BalanceStatus::BALANCED,
                                               "one group has all slots; only a rebalance or a "
-                                              "scale-out gives other groups their first")
+                                              "scale-out gives other groups their first slots")
                             : BalanceStatusOf(BalanceStatus::PAUSED, pause);
     return std::nullopt;
   }
@@ -211,7 +212,7 @@ BalanceStatus AutoBalance::Status(const catalog::Catalog& catalog) const {
   return balancer_ != nullptr
              ? status_
              : BalanceStatusOf(BalanceStatus::PAUSED,
-                               "meta's leader has yet to read the groups' reports");
+                               "meta's leader has not read the groups' reports yet");
 }
 
 }  // namespace kdb::meta

@@ -227,7 +227,7 @@ TEST_F(MetaBalanceTest, APinOvertakesAMoveThatIsNotLoggedYet) {
 
 TEST_F(MetaBalanceTest, TheBalancerPausesForOtherWorkAndDoubtfulReports) {
   const std::map<std::string, std::function<void()>> causes{
-      {"a rescue", [&] { catalog().mutable_rescue(); }},
+      {"a quorum-loss recovery", [&] { catalog().mutable_rescue(); }},
       {"a restore", [&] { catalog().mutable_slots()->RemoveLast(); }},
       {"cordoned", [&] { catalog().mutable_groups(1)->add_cordons(); }},
       {"leaving", [&] { catalog().mutable_groups(1)->set_state(catalog::Group::LEAVING); }},

@@ -11,8 +11,8 @@ namespace {
 absl::Status CheckRescueLevel(const catalog::Catalog& catalog) {
   if (LevelOf(catalog) >= kRescueLevel) return absl::OkStatus();
   return absl::FailedPreconditionError(
-      "a rescue needs release 0.7.0 on every meta server: upgrade them, and replace or remove one "
-      "that is gone for good (kdbctl member); nothing was changed");
+      "a quorum-loss recovery needs release 0.7.0 on every meta server: upgrade them, and replace "
+      "or remove one that is gone for good (kdbctl member); nothing was changed");
 }
 
 }  // namespace

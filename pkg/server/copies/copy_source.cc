@@ -95,8 +95,8 @@ bool CopySource::MustFence(const catalog::Catalog& catalog, const datadir::Ident
 absl::Status CopySource::CheckBirth(const catalog::Catalog& catalog,
                                     const catalog::BirthCertificate& certificate) {
   if (!HasAbandoned(catalog, certificate)) return absl::OkStatus();
-  return absl::FailedPreconditionError(
-      fmt::format("a rescue has abandoned group {}: it takes no new members", certificate.gid()));
+  return absl::FailedPreconditionError(fmt::format(
+      "a quorum-loss recovery has abandoned group {}: it takes no new members", certificate.gid()));
 }
 
 }  // namespace kdb::server

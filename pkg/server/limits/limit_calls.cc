@@ -21,8 +21,9 @@ struct DescribedDatabase {
 };
 
 absl::Status DatabaseNotServed(uint32_t number) {
-  return absl::UnavailableError(
-      fmt::format("the slot of database {} is being moved or is lent: try again", number));
+  return absl::UnavailableError(fmt::format(
+      "the slot of database {} is migrating, or is locked by a cross-shard transaction: try again",
+      number));
 }
 
 absl::StatusOr<DescribedDatabase> DescribeDatabase(const kv::ShardState& state, uint64_t gid,
@@ -97,7 +98,8 @@ void SetLimit(const kv::ShardState& state, Proposer& proposer, const limitspb::S
     return done(s);
   }
   if (state.stats().apply_level < kLimitLevel) {
-    return done(absl::UnimplementedError(fmt::format("limits need apply level {}", kLimitLevel)));
+    return done(
+        absl::UnimplementedError(fmt::format("limits need feature version {}", kLimitLevel)));
   }
   const auto number = static_cast<uint8_t>(change.number());
   const auto now =

@@ -79,7 +79,7 @@ TEST_F(LentMoveTest, AStuckLoanIsReportedAndHoldsUpNoOtherMove) {
   EXPECT_EQ(OwnerOf("d"), 3);
   ASSERT_EQ(group(1).reports.size(), 1);
   EXPECT_EQ(group(1).reports[0].progress().waits_for(),
-            "the end of a command across groups, which needs group 2");
+            "the end of a cross-shard transaction, which needs group 2");
   EXPECT_EQ(GivenUp(), 1) << "it does not copy the slots again and again";
   group(2).down = false;
   ASSERT_TRUE(RunToTheEnd());

@@ -27,7 +27,7 @@ wire::LoanId BeforeAllOf(uint64_t home) {
 
 obs::Counter& SettledCounter(obs::Registry& registry, const std::string& verdict) {
   return registry.AddCounter("kdb_loans_settled_total",
-                             "Loans that this leader ended because their proxy did not",
+                             "Slot locks that this leader released in place of a proxy, by verdict",
                              {{"verdict", verdict}});
 }
 
@@ -45,17 +45,18 @@ struct Settler::Channel {
 
 Settler::Metrics::Metrics(obs::Registry& registry)
     : open(registry.AddGauge("kdb_loans_open",
-                             "On the leader: loans of slots to commands across shard groups")),
-      lent_slots(registry.AddGauge("kdb_loans_lent_slots",
-                                   "On the leader: slots that wait for their loan to end")),
+                             "On the leader: slot locks of cross-shard transactions")),
+      lent_slots(
+          registry.AddGauge("kdb_loans_lent_slots",
+                            "On the leader: slots that cross-shard transactions have locked")),
       oldest_seconds(registry.AddGauge("kdb_loans_oldest_seconds",
-                                       "On the leader: age of the oldest open loan; 0 if none")),
+                                       "On the leader: age of the oldest slot lock; 0 if none")),
       decisions(registry.AddGauge(
           "kdb_loans_decisions",
-          "On the leader: committed runs whose changes may not have reached every lender")),
-      refused(registry.AddGauge(
-          "kdb_loans_refused_outcomes",
-          "On the leader: committed runs whose changes a lender refuses; their slots stay lent")),
+          "On the leader: committed cross-shard transactions that some group may still lack")),
+      refused(registry.AddGauge("kdb_loans_refused_outcomes",
+                                "On the leader: committed transactions that another group refuses; "
+                                "the slots stay locked")),
       committed(SettledCounter(registry, "committed")),
       aborted(SettledCounter(registry, "aborted")) {}
 
@@ -189,7 +190,7 @@ void Settler::DeliverNext(uint64_t lender, const wire::LoanId& after) {
     if (!outcome->has_value()) continue;  // it is forgotten since the last look
     // Every replica has computed the checksum itself, so the next leader has a whole copy.
     if (!wire::DecodeLoanMessage<wire::Outcome>(**outcome).ok()) {
-      OnReadError(DamageError("the stored outcome of a command across groups is damaged"));
+      OnReadError(DamageError("the stored outcome of a cross-shard transaction is damaged"));
       break;
     }
     return channel().messenger.Send(
@@ -207,9 +208,9 @@ bool Settler::Returned(const wire::LoanId& id, uint64_t lender,
   const bool refused = answer.ok() && answer->code == wire::LoanCode::kMalformed;
   if (refused && ++refusals_[{id, lender}] == kMostRefusals) {
     parts_.logger->error(
-        "group {} refuses the changes of a command that group {} has committed: they are damaged, "
-        "or do not fit its loan. Its lent slots stay locked, and only a new leader tries again; "
-        "see docs/alerts.md#kdbloanstuck",
+        "group {} refuses the changes of a cross-shard transaction that group {} has committed: "
+        "the changes are damaged, or do not match the slot lock. The slots stay locked, and only a "
+        "new leader tries again; see docs/alerts.md#kdbloanstuck",
         lender, id.home);
   }
   return Succeeded(lender, answer);
@@ -269,7 +270,7 @@ bool Settler::Succeeded(uint64_t gid, const absl::StatusOr<wire::LoanAnswer>& an
                               ? fmt::format("refused with code {}", static_cast<int>(answer->code))
                               : std::string(absl::StripAsciiWhitespace(answer.status().message()));
   parts_.logger->log(std::exchange(warned_, true) ? spdlog::level::debug : spdlog::level::warn,
-                     "an unfinished command across groups waits for group {}: {}", gid, why);
+                     "an unfinished cross-shard transaction waits for group {}: {}", gid, why);
   return false;
 }
 

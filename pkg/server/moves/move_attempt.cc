@@ -36,7 +36,7 @@ MoveMetrics::MoveMetrics(obs::Registry& registry)
       passes(registry.AddCounter("kdb_move_rounds_total",
                                  "Passes in which slots, or their changes, were sent")),
       given_up(registry.AddCounter("kdb_move_attempts_given_up_total",
-                                   "Attempts to move slots that ended before the hand-over")),
+                                   "Attempts to migrate slots that ended before the handover")),
       freeze_seconds(registry.AddLatency(
           "kdb_move_freeze_seconds", "Time from the freeze of slots until a group serves them")) {}
 
@@ -54,8 +54,9 @@ Obstacle ObstacleAtTarget(uint64_t gid, const absl::Status& error) {
 }
 
 Obstacle ObstacleOfRound(const kv::OpenRound& round) {
-  return {Progress::SOURCE, fmt::format("the end of a command across groups, which needs group {}",
-                                        fmt::join(round.groups, " and group "))};
+  return {Progress::SOURCE,
+          fmt::format("the end of a cross-shard transaction, which needs group {}",
+                      fmt::join(round.groups, " and group "))};
 }
 
 MoveAttempt::MoveAttempt(const Parts& parts, Portion portion, Done done)

@@ -49,7 +49,7 @@ void Mover::SetCatalog(const catalog::Catalog& catalog) {
   if (catalog.version() <= table_->version()) return;
   auto table = shard::SlotTable::Build(catalog);
   if (!table.ok()) {
-    return parts_.logger->error("moves ignore catalog {}: {}", catalog.version(),
+    return parts_.logger->error("slot migrations ignore catalog {}: {}", catalog.version(),
                                 std::string(table.status().message()));
   }
   table_ = *std::move(table);
@@ -310,7 +310,8 @@ void Mover::FillProgress(const MoveId& id, metapb::MoveProgress& progress) {
   if (parts_.source.state().stats().apply_level < kMoveLevel) {
     obstacle = ObstacleAtTarget(parts_.gid, absl::UnimplementedError(""));
   } else if (IsAbandoned(id.second)) {
-    obstacle = {metapb::MoveProgress::TARGET, fmt::format("the rescue of group {}", id.second)};
+    obstacle = {metapb::MoveProgress::TARGET,
+                fmt::format("the quorum-loss recovery of group {}", id.second)};
   } else if (silence > kNoticeableSilence) {
     obstacle = ObstacleAtTarget(id.second, absl::UnavailableError(""));
   } else if (obstacle.text.empty() && !attempted && id != unannounced_ &&

@@ -111,7 +111,7 @@ TEST_F(RescuedMoveTest, TheMoveEndsWhenTheRescueHasTakenTheHandedOverSlots) {
   EXPECT_THAT(group(1).steps, ::testing::Contains(kv::MoveStep::Kind::kEnd));
   ASSERT_EQ(group(1).reports.size(), 1);
   EXPECT_FALSE(group(1).reports[0].ended());
-  EXPECT_EQ(group(1).reports[0].progress().waits_for(), "the rescue of group 2");
+  EXPECT_EQ(group(1).reports[0].progress().waits_for(), "the quorum-loss recovery of group 2");
 
   auto& slots = *catalog_.mutable_moves(0)->mutable_slots();
   slots.erase(slots.begin(), slots.begin() + 2);

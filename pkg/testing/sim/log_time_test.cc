@@ -112,7 +112,7 @@ TEST_F(LogTimeTest, AJumpThatLastsIsFollowed) {
 
 TEST_F(LogTimeTest, WallTimesHoldWhileLogTimeIsAhead) {
   PutLogTimeAhead();
-  EXPECT_THAT(Leader().Trouble(), HasSubstr("log time is 35"));
+  EXPECT_THAT(Leader().Trouble(), HasSubstr("replicated clock is 35"));
   const int64_t at = NowS() + 100;
   SetUntil("k", at);
   EXPECT_EQ(Ask({"set", "relative", "v", "ex", "100"}), "+OK\r\n");
@@ -155,7 +155,7 @@ TEST_F(LogTimeTest, AFailOverDelaysThemByTheTimeWithoutALeader) {
   EXPECT_LE(after, at + 4);
   SetUntil("new", at);
   world_.loop.RunFor(seconds(1));
-  EXPECT_THAT(Leader().Trouble(), HasSubstr("log time is 35"));
+  EXPECT_THAT(Leader().Trouble(), HasSubstr("replicated clock is 35"));
 }
 
 // With sound clocks it is exact.
