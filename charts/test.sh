@@ -81,11 +81,12 @@ quoted() {
 }
 
 # unset_switches: the chart renders a switch that people set with kubectl only if it is among the values.
+# The same goes for TLS, where a default would replace the last explicit value.
 unset_switches() {
   local plain given
   plain=$("$helm" template my eraftkdb "$kubernetes")
   given=$("$helm" template my eraftkdb "$kubernetes" --set paused=false,hibernate=true)
-  if [[ $plain != *paused:* && $plain != *hibernate:* && $given == *"hibernate: true"*"paused: false"* ]]; then
+  if [[ $plain != *tls:* && $plain != *paused:* && $plain != *hibernate:* && $given == *"hibernate: true"*"paused: false"* ]]; then
     echo "ok      eraftkdb, switches that nobody set"
   else
     echo "FAILED  eraftkdb, switches that nobody set"

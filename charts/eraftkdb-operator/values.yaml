@@ -1,6 +1,7 @@
-# Number of operator pods. One of them works; the others take over when it fails.
+# Number of operator pods. One pod is active, and the others stand by.
 replicas: 1
-# The operator ends if it cannot renew its lease for this long, and another pod takes over after 1.5 times as long. Empty: 10s.
+# The operator exits if it cannot renew its lease for this long, and another pod takes over after 1.5 times as long. Empty: 10s.
+# The range is 5s to 10m. Raise the value if the operator exits with "lost the lease".
 leaseDeadline: ""
 
 image:
@@ -10,7 +11,7 @@ image:
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# Namespaces whose KDBClusters the operator serves; they must exist when you install or upgrade. Empty: all namespaces.
+# Namespaces whose KDBClusters the operator manages; they must exist when you install or upgrade. Empty: all namespaces.
 # With a list, the operator gets no rights in other namespaces.
 namespaces: []
 

@@ -16,17 +16,17 @@ meta:
     className: ""
   # A missing request is the limit. A missing memory limit is the request, and at least 512Mi.
   resources: {}
-  # Goes on top of the podTemplate below. So do those of shards and proxy.
+  # Applied on top of the top-level podTemplate, like shards.podTemplate and proxy.podTemplate.
   podTemplate: {labels: {}, annotations: {}, spec: {}}
 
 # The data: `count` groups of 1, 3 or 5 replicas.
 shards:
-  # When it changes, slots move while clients go on. Groups that leave lose their pods and volumes.
+  # When the count changes, slots migrate while clients are served. Removed groups lose their pods and volumes.
   count: 1
   # true: scale out from one group even if clients use commands that fail on several groups, such as FLUSHDB in a script.
   allowCrossGroup: false
-  # Auto: slots move when a group stays above the mean in size or load.
-  # Manual: only scaling and kdbctl move them. Unset: `kdbctl balance` decides.
+  # Auto: slots migrate when a group stays above the mean in size or load.
+  # Manual: only scaling and kdbctl migrate slots. Unset: `kdbctl balance` decides.
   # balance: Auto
   # Spread the groups' leaders over the nodes.
   balanceLeaders: true
@@ -37,14 +37,14 @@ shards:
   resources: {}
   podTemplate: {labels: {}, annotations: {}, spec: {}}
 
-# Limits for the databases 1 to 15. A full one refuses writes, unless it is declared a cache.
+# Size limits for the databases 1 to 15. A full database refuses writes, or evicts keys with whenFull: Evict.
 databases: []
 #   - {number: 1, maxSize: 2Gi}
 #   - {number: 2, maxSize: 5Gi, whenFull: Evict}
 
-# Redis clients connect to these.
+# The proxies that Redis clients connect to.
 proxy:
-  # 2 by default. Leave it out if `kubectl scale` or an autoscaler sets it: upgrades then keep that number.
+  # 2 by default. Omit this value if `kubectl scale` or an autoscaler sets it: upgrades then keep that number.
   # replicas: 2
   resources: {}
   podTemplate: {labels: {}, annotations: {}, spec: {}}
@@ -57,12 +57,12 @@ proxy:
 
 # Clients need a password. By default the operator generates one.
 auth:
-  # A Secret of yours, and the key of the password in it.
+  # Your own Secret, and the key of the password in it.
   secretName: ""
   secretKey: password
   # true: no password.
   disabled: false
-  # A Secret with a Redis ACL file under the key users.acl.
+  # A Secret with a Redis ACL file under the key users.acl. A line `user default on nopass` is ignored if it would remove a password.
   usersSecretName: ""
   # false: clients may not run `shardgroup join`, `leave` and `move`.
   proxyAdmin: true
@@ -85,7 +85,7 @@ commonAnnotations: {}
 
 # Admits only the cluster's own pods and the operator to the servers behind the proxies.
 networkPolicy:
-  # By default a new cluster has the policy, and one that was founded without it has none.
+  # By default a new cluster has the policy, and a cluster that was created without the policy has none.
   # enabled: true
   # More peers, as in the `from` of a NetworkPolicy.
   allowFrom: []
@@ -94,20 +94,22 @@ networkPolicy:
   # The peers that may read metrics. Empty: everybody.
   metricsFrom: []
 
-# A new cluster has mutual TLS between its servers and optional TLS for clients. An older one has neither until you set them.
+# A new cluster has mutual TLS between its servers and optional TLS for clients. Clusters created before 0.3.0 have neither.
+# cluster, clients and clientCASecretName keep their last value when an upgrade or a rollback omits them.
+# To turn them off, set false, Disabled and "".
 tls:
   # cluster: true
   # Disabled, Optional or Required.
   # clients: Required
   # More names for the certificate that clients see.
   hosts: []
-  # Raise it to replace the operator's CA. Clients have clientOverlap to pick up the new one.
+  # Raise this number to replace the operator's CA. Clients have clientOverlap to pick up the new CA.
   # caGeneration: 1
   # clientOverlap: 720h
-  # Secrets of yours instead of the operator's CA: meta, kv, proxy, admin, optionally trust, and for backups backup.
+  # Your own Secrets instead of the operator's CA: meta, kv, proxy, admin, backup (if backups are on) and optionally trust.
   clusterSecrets: {}
   # clientsSecretName: redis-example-com
-  # Demands certificates from clients.
+  # Requires TLS clients to present a certificate from the CA in this Secret.
   # clientCASecretName: applications-ca
 
 # Let cert-manager issue the certificates. Each value is an issuerRef, such as {kind: Issuer, name: kdb-ca}.
@@ -120,7 +122,7 @@ certManager:
   # announces the first host to cluster clients. Unset, it does neither.
   # onlyHosts: false
 
-# Backups while the cluster serves. They are on if `store` has a url or a claimName.
+# Online backups. Backups are on if `store` has a url or a claimName.
 backup:
   store: {}
   #   url: s3://backups/shop
@@ -132,40 +134,40 @@ backup:
   #   credentialsSecretName: s3    # with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY
   #   caSecretName: s3-ca          # with ca.crt
   #   serviceAccountName: backups  # for a web or pod identity instead of credentials
-  #   claimName: backups           # a claim of yours instead of S3
+  #   claimName: backups           # your own PVC instead of S3
   # Full backups, in UTC. Empty: none.
   schedule: "0 2 * * *"
   # How far back a restore can go. Empty: nothing is deleted.
   keep: 14d
-  # Upload the log all the time, so that any second can be restored.
+  # Upload the log continuously, for point-in-time recovery.
   archive: true
   # When a backup is downloaded and replayed to check it, such as "0 4 * * 0". Empty: never.
   verifySchedule: ""
   # The newest backup and the last verification are overdue at these ages.
   maxAge: 26h
   maxVerifyAge: 8d
-  # Room for the largest shard group, while it is verified. An empty size: the node's disk.
+  # Temporary space for the largest shard group, while it is verified. An empty size: the node's disk.
   scratch: {size: "", className: ""}
   resources: {}
   podTemplate: {labels: {}, annotations: {}, spec: {}}
 
-# Fills a new cluster from a backup. It is on if `store` has a url or a claimName, and only `helm install` can turn it on.
+# Restores a backup into a new cluster. The restore is on if `store` has a url or a claimName, and only `helm install` can turn it on.
 restore:
-  # As backup.store.
+  # The same fields as backup.store.
   store: {}
-  # Of the cluster that made the backup. It may be empty if the store has only one.
+  # ID of the cluster that took the backup. May be empty if the store has backups of only one cluster.
   clusterID: ""
-  # The id of a full backup, or a time such as "2026-12-27T20:45:00Z". Neither: the newest point.
+  # The id of a full backup, or a time such as "2026-12-27T20:45:00Z". Neither: the newest recovery point.
   backup: ""
   time: ""
   # allowStale: true       # if a group was down, take the other groups' newer writes
   # allowMismatch: true    # accept a replay that differs from the servers
-  # anyArchitecture: true  # replay on another kind of processor
+  # anyArchitecture: true  # replay on a different CPU architecture
   scratch: {size: "", className: ""}
   resources: {}
   podTemplate: {labels: {}, annotations: {}, spec: {}}
 
-# Fills the empty cluster from a running Redis or Valkey, and follows its writes. status.import has the phase and the lag.
+# Live migration from a running Redis or Valkey into the empty cluster. status.import has the phase and the lag.
 import:
   # Such as redis://redis:6379, or rediss:// for TLS. Empty: off.
   from: ""
@@ -174,35 +176,35 @@ import:
   passwordSecretName: ""
   passwordSecretKey: password
   # caSecretName: redis-ca               # with ca.crt
-  # sourceCertificateSecretName: client  # with tls.crt and tls.key, if the source demands them
+  # sourceCertificateSecretName: client  # with tls.crt and tls.key, if the source requires a client certificate
   # targetCertificateSecretName: client  # the same for this cluster
-  # Follow; then Switch, which pauses the source's writes; then Done, once all clients have moved.
+  # Follow; then Switch for the cutover, which pauses the source's writes; then Done, once all clients have moved.
   step: Follow
   # restart: true  # empty an unfinished import, and start again
   # maxSpool: 4Gi
-  # Room for the source's snapshot plus maxSpool. An empty size: the node's disk.
+  # Temporary space for the source's snapshot plus maxSpool. An empty size: the node's disk.
   scratch: {size: "", className: ""}
   resources: {}
   podTemplate: {labels: {}, annotations: {}, spec: {}}
 
-# Gives up shard groups that have lost their majority, and rescues their slots. The condition Ready has the values.
+# Quorum-loss recovery: abandons shard groups without a majority, and recovers their slots. The condition Ready shows the values.
 rescue: {}
 #   groups: [2]
 #   acceptDataLoss: TOKEN
-#   acceptEmptySlots: TOKEN  # slots that no copy has become empty
+#   acceptEmptySlots: TOKEN  # slots without any copy become empty
 #   chooseAgain: TOKEN       # the chosen copy is lost too
 
-# How long a node may be away before its members get new volumes on other nodes, or Never.
+# How long a node may be unavailable before its members get new volumes on other nodes, or Never.
 replacementDelay: 10m
 
 # Lets the operator replace healthy members: for another storage class or size, and to spread them over the nodes.
-# Leave it out if `kubectl patch` sets it.
+# Omit this value if `kubectl patch` sets it.
 # moveMembers: false
 
-# true: the cluster has no pods, and keeps its data. Leave it out if `kubectl patch` sets it: upgrades then keep that value.
+# true: the cluster has no pods, and keeps its data. Omit this value if `kubectl patch` sets it: upgrades then keep that value.
 # hibernate: false
 
-# true: the operator leaves the cluster as it is. Leave it out if `kubectl patch` sets it.
+# true: the operator leaves the cluster as it is. Omit this value if `kubectl patch` sets it.
 # paused: false
 
 # What happens to the data on `helm uninstall`: Retain keeps volumes and password, Delete removes them.

@@ -81,7 +81,7 @@ spec:
                 has(self.spec.restore.store.url) || has(self.spec.restore.store.claimName) ||
                 !(has(oldSelf.spec.restore.store.url) || has(oldSelf.spec.restore.store.claimName)) || has(oldSelf.status.clusterID)
               fieldPath: .spec.restore
-              message: "the restore has not finished: keep it, or delete this KDBCluster and its claims"
+              message: "the restore has not finished: keep it, or delete this KDBCluster and its PVCs"
             # A rollback may bring back the restore that the cluster came from.
             - rule: >-
                 !(has(self.spec.restore.store.url) || has(self.spec.restore.store.claimName)) ||
@@ -118,13 +118,13 @@ spec:
                 name:
                   type: string
             spec:
-              description: What the cluster should be.
+              description: The desired state of the cluster.
               type: object
               required: [image]
               properties:
                 image:
                   description: >-
-                    Container image of all servers, such as eraftkdb/eraftkdb:0.1.0. It has the programs kdb-kv, kdb-meta,
+                    Container image of all servers, such as eraftkdb/eraftkdb:VERSION. The image contains kdb-kv, kdb-meta,
                     kdb-proxy, kdbctl and kdb-backup.
                   type: string
                   minLength: 1
@@ -134,7 +134,7 @@ spec:
                         self.matches('^([A-Za-z0-9.-]+(:[0-9]+)?/)?[a-z0-9]+([._/-]+[a-z0-9]+)*(:[A-Za-z0-9_][A-Za-z0-9_.-]*)?(@sha256:[0-9a-f]+)?$')
                       message: "not the name of an image: write it like eraftkdb/eraftkdb:0.1.0 or registry.example.com/eraftkdb:0.1.0"
                 imagePullPolicy:
-                  description: When nodes pull the image. Always, IfNotPresent or Never.
+                  description: Pull policy for the image, as in any container.
                   type: string
                   enum: [Always, IfNotPresent, Never]
                   default: IfNotPresent
@@ -144,7 +144,9 @@ spec:
                   default: {}
                   properties:
                     replicas:
-                      description: Number of meta members. One does not survive the loss of its node; three survive one loss, five survive two.
+                      description: >-
+                        Number of meta members. Three members survive one failure, five survive two, and a single member survives
+                        none.
                       type: integer
                       format: int32
                       enum: [1, 3, 5]
@@ -155,7 +157,7 @@ spec:
                       default: {}
                       properties:
                         size:
-                          description: Size of the volume, such as 1Gi. At least 100Mi. A smaller one than the volumes have needs moveMembers.
+                          description: Size of each meta member's volume, at least 100Mi. Shrinking the volumes needs spec.moveMembers.
                           type: string
                           maxLength: 32
                           default: 1Gi
@@ -165,37 +167,45 @@ spec:
                             - rule: "!isQuantity(self) || !quantity(self).isLessThan(quantity('100Mi'))"
                               message: "the volume is too small: use at least 100Mi"
                         className: &className
-                          description: Name of the StorageClass. Empty means the default class of Kubernetes. A change needs moveMembers.
+                          description: >-
+                            StorageClass of the members' volumes. Empty means the default class. Changing the class needs
+                            spec.moveMembers.
                           type: string
                           maxLength: 253
                           default: ""
                     resources: &resources
                       description: >-
-                        CPU and memory that each pod requests, and its limits, as in any container. A missing request is the limit.
-                        A missing memory limit is the request, and at least 512Mi.
+                        CPU and memory of each pod, as in any container. By default a pod requests 100m of CPU and 256Mi of
+                        memory, with a memory limit of 512Mi. A missing request equals the limit. A missing memory limit equals
+                        the request, but is at least 512Mi. The servers size their caches and buffers by the memory limit.
                       type: object
                       default: {}
                       x-kubernetes-preserve-unknown-fields: true
                       properties:
-                        requests: &quantities
-                          description: Amounts by resource name, such as cpu 500m and memory 1Gi.
+                        requests: &requests
+                          description: Resources that each pod requests, such as cpu 500m and memory 1Gi.
                           type: object
                           default: {}
                           maxProperties: 32
-                          additionalProperties:
+                          additionalProperties: &amount
                             x-kubernetes-int-or-string: true
                             maxLength: 32
                             x-kubernetes-validations:
                               - rule: type(self) == int || isQuantity(string(self))
                                 message: "not an amount: write it like 500m, 2 or 1Gi"
-                        limits: *quantities
+                        limits: &limits
+                          description: Resource limits of each pod, such as cpu 2 and memory 4Gi.
+                          type: object
+                          default: {}
+                          maxProperties: 32
+                          additionalProperties: *amount
                     podTemplate:
                       description: Additions to the pods of meta, on top of spec.podTemplate.
                       type: object
                       default: {}
                       properties: &podTemplate
                         labels:
-                          description: More labels for the pods.
+                          description: Extra labels for the pods.
                           type: object
                           default: {}
                           maxProperties: 64
@@ -208,7 +218,7 @@ spec:
                                 'app.kubernetes.io/managed-by', 'kdb.eraft.io/group'].exists(name, name in self)
                               message: "the operator finds its pods by app.kubernetes.io/name, instance, component and managed-by, and by kdb.eraft.io/group: use other labels"
                         annotations:
-                          description: More annotations for the pods.
+                          description: Extra annotations for the pods.
                           type: object
                           default: {}
                           maxProperties: 64
@@ -216,20 +226,21 @@ spec:
                             type: string
                         spec:
                           description: >-
-                            Fields of a pod's spec that replace those that the operator sets, such as imagePullSecrets, affinity,
-                            nodeSelector, tolerations, priorityClassName and topologySpreadConstraints.
+                            Pod spec fields that override the operator's values, such as imagePullSecrets, affinity, nodeSelector,
+                            tolerations, priorityClassName and topologySpreadConstraints. Containers and volumes are merged by
+                            name.
                           type: object
                           default: {}
                           x-kubernetes-preserve-unknown-fields: true
                 shards:
-                  description: The shard groups. Each holds a part of the data and replicates it by Raft.
+                  description: The shard groups. Each group stores a part of the data, and replicates that part with Raft.
                   type: object
                   default: {}
                   properties:
                     count:
                       description: >-
-                        Number of shard groups, from 1 to 1024. When it changes, slots move while clients go on. Groups that are no
-                        longer needed give their data to the others, and then their pods and volumes are deleted.
+                        Number of shard groups, from 1 to 1024. When the number changes, slots migrate while clients are served. A
+                        removed group first gives its data to the other groups; then its pods and volumes are deleted.
                       type: integer
                       format: int32
                       minimum: 1
@@ -242,14 +253,15 @@ spec:
                           message: "there are 1024 slots, and every shard group needs one: use at most 1024 groups"
                     allowCrossGroup:
                       description: >-
-                        Scale out from one group even if clients use commands that fail with CROSSSLOT on several groups: SWAPDB,
-                        and flushes and the like inside transactions and scripts.
+                        Scale out from one group even if clients use commands that fail with CROSSSLOT on several groups. Examples
+                        are SWAPDB, and FLUSHDB inside a transaction or script.
                       type: boolean
                       default: false
                     balance:
                       description: >-
-                        Auto moves slots when a group stays above the mean in size or load. Manual turns that off, and so does
-                        removing Auto. While it is not set, `kdbctl balance` decides.
+                        Automatic balancing. Auto migrates slots when a group stays above the mean in size or load. Setting
+                        Manual, or removing Auto, turns balancing off. While the field is unset, `kdbctl balance` controls
+                        balancing.
                       type: string
                       enum: [Auto, Manual]
                     balanceLeaders:
@@ -257,18 +269,22 @@ spec:
                       type: boolean
                       default: true
                     replicas:
-                      description: Number of members of each group. One does not survive the loss of its node; three survive one loss, five survive two.
+                      description: >-
+                        Number of members in each shard group. Three members survive one failure, five survive two, and a single
+                        member survives none.
                       type: integer
                       format: int32
                       enum: [1, 3, 5]
                       default: 3
                     storage:
-                      description: The volume of each member.
+                      description: The volume of each shard group member.
                       type: object
                       default: {}
                       properties:
                         size:
-                          description: Size of the volume, such as 10Gi. At least 100Mi. A smaller one than the volumes have needs moveMembers.
+                          description: >-
+                            Size of each shard group member's volume, at least 100Mi. Shrinking the volumes needs
+                            spec.moveMembers.
                           type: string
                           maxLength: 32
                           default: 10Gi
@@ -282,8 +298,8 @@ spec:
                       properties: *podTemplate
                 databases:
                   description: >-
-                    Limits for the databases 1 to 15. Removing an entry removes its limit. The condition DatabasesLimited says
-                    whether they are in force.
+                    Size limits (quotas) for the databases 1 to 15. Removing an entry removes its limit. The condition
+                    DatabasesLimited shows whether the limits apply.
                   type: array
                   maxItems: 15
                   x-kubernetes-list-type: map
@@ -293,37 +309,43 @@ spec:
                     required: [number, maxSize]
                     properties:
                       number:
-                        description: The number that clients give to SELECT, from 1 to 15.
+                        description: The database number that clients pass to SELECT, from 1 to 15.
                         type: integer
                         format: int32
                         x-kubernetes-validations:
                           - rule: self >= 1 && self <= 15
                             message: "only the databases 1 to 15 can have a limit: database 0 is spread over all groups, and never evicts"
                       maxSize:
-                        description: Live bytes before compression, such as 5Gi, 5G or 500mb. At least 1Mi.
+                        description: >-
+                          Size limit of the database, in live bytes before compression, such as 5Gi, 5G or 500mb. The minimum is
+                          1Mi.
                         x-kubernetes-int-or-string: true
                         maxLength: 32
                         x-kubernetes-validations:
                           - rule: "type(self) == int ? self >= 1048576 : self.matches('^(?i)[0-9]+([.][0-9]+)? *([kmgt]i?)?b?$')"
                             message: "not a size of at least 1Mi: write it like 5Gi, 5G or 500mb"
                       whenFull:
-                        description: Refuse answers -OOM to commands that grow the database. Evict makes it a cache, which may lose any key.
+                        description: >-
+                          Policy for a full database. Refuse answers -OOM to commands that add data. Evict makes the database a
+                          cache, which may lose any key.
                         type: string
                         enum: [Refuse, Evict]
                         default: Refuse
                       confirm:
                         description: >-
-                          Accepts that a database with keys becomes a cache, or gets a limit below its size. It repeats number, whenFull and
-                          maxSize, such as db2-Evict-5Gi, so it does not cover a later change or another database.
+                          Confirms that a database with keys becomes a cache, or gets a limit below its size. The value repeats
+                          number, whenFull and maxSize, such as db2-Evict-5Gi, so it confirms only this change.
                         type: string
                         maxLength: 44
                 proxy:
-                  description: The proxies. They hold no data, so their number can change at any time.
+                  description: The proxies that clients connect to. Proxies store no data, so their number can change at any time.
                   type: object
                   default: {}
                   properties:
                     replicas:
-                      description: Number of proxies; `kubectl scale` changes it. With 0, no client can connect.
+                      description: >-
+                        Number of proxies. With 0, no client can connect. Unless the Helm values set this field, `helm upgrade`
+                        keeps the number that `kubectl scale` or an autoscaler chose.
                       type: integer
                       format: int32
                       minimum: 0
@@ -346,12 +368,16 @@ spec:
                           message: "loadBalancerSourceRanges needs the type LoadBalancer"
                       properties:
                         type:
-                          description: ClusterIP serves clients inside Kubernetes only. NodePort and LoadBalancer also serve clients outside.
+                          description: >-
+                            Type of the Service. ClusterIP serves only clients inside Kubernetes. NodePort and LoadBalancer also
+                            serve external clients.
                           type: string
                           enum: [ClusterIP, NodePort, LoadBalancer]
                           default: ClusterIP
                         nodePort:
-                          description: The port of the nodes for Redis clients. If it is not set, Kubernetes picks one.
+                          description: >-
+                            Node port for Redis clients, with the type NodePort or LoadBalancer. If unset, Kubernetes picks a
+                            port.
                           type: integer
                           format: int32
                           minimum: 1
@@ -371,7 +397,7 @@ spec:
                           additionalProperties:
                             type: string
                 auth:
-                  description: The password that clients must give. By default the operator generates one, in the Secret NAME-auth.
+                  description: Client authentication. By default the operator generates a password in the Secret NAME-auth.
                   type: object
                   default: {}
                   x-kubernetes-validations:
@@ -379,7 +405,7 @@ spec:
                       message: "secretName and disabled exclude each other: remove secretName to serve without a password, or disabled to use the Secret"
                   properties:
                     secretName:
-                      description: Name of a Secret of yours that has the password. Empty means a generated one.
+                      description: Name of your own Secret with the password. If empty, the operator generates a password.
                       type: string
                       maxLength: 253
                       default: ""
@@ -390,24 +416,26 @@ spec:
                       maxLength: 253
                       default: password
                     disabled:
-                      description: Serve everybody who can reach the proxies, without a password.
+                      description: If true, anyone who can reach the proxies can connect without a password.
                       type: boolean
                       default: false
                     usersSecretName:
-                      description: Name of a Secret whose key users.acl has more users, as in the ACL file of Redis. Empty means none.
+                      description: >-
+                        Name of a Secret with a Redis ACL file under the key users.acl. A line for the user default replaces the
+                        cluster's password. The operator ignores and reports that line if its nopass rule would remove a password.
                       type: string
                       maxLength: 253
                       default: ""
                     proxyAdmin:
                       description: >-
-                        Clients may run `shardgroup join`, `leave` and `move`. With false, only the operator and kdbctl change
-                        groups and slots. A change restarts the meta servers.
+                        Allows clients to run `shardgroup join`, `leave` and `move`. If false, only the operator and kdbctl can
+                        change groups and slots. A change restarts the meta servers.
                       type: boolean
                       default: true
                 config:
                   description: >-
-                    Settings of the servers, named like their flags without the dashes, such as `log-level`. `kdb-kv --help`
-                    describes them.
+                    Server settings, named like the flags without the leading dashes, such as `log-level`. Each program's `--help`
+                    describes its settings.
                   type: object
                   default: {}
                   properties:
@@ -463,13 +491,13 @@ spec:
                             max-request, redis-mode, strict-order
                 podTemplate:
                   description: >-
-                    Additions to every pod of the cluster. Whoever may set this can run any pod in the namespace, with any of its
-                    Secrets and service accounts.
+                    Additions to every pod of the cluster. Anyone who can set this field can run any pod in the namespace, with
+                    any Secret or service account of that namespace.
                   type: object
                   default: {}
                   properties: *podTemplate
                 commonLabels:
-                  description: More labels for all objects of the cluster, its pods included.
+                  description: Extra labels for all objects of the cluster. Pods get the labels too, so a change restarts the pods.
                   type: object
                   default: {}
                   maxProperties: 64
@@ -478,7 +506,8 @@ spec:
                     maxLength: 63
                   x-kubernetes-validations: *labels
                 commonAnnotations:
-                  description: More annotations for all objects of the cluster, its pods included.
+                  description: >-
+                    Extra annotations for all objects of the cluster. Pods get the annotations too, so a change restarts the pods.
                   type: object
                   default: {}
                   maxProperties: 64
@@ -492,10 +521,10 @@ spec:
                   default: {}
                   properties:
                     enabled:
-                      description: If it is not set, clusters founded by operator 0.2.0 or later have the policy, and older ones do not.
+                      description: Creates the NetworkPolicy. If unset, the policy is on, except in clusters created before operator 0.2.0.
                       type: boolean
                     allowFrom:
-                      description: More peers that may reach the servers, written as in the `from` of a NetworkPolicy.
+                      description: Extra peers that may reach meta and the shard groups, written as in the `from` of a NetworkPolicy.
                       type: array
                       maxItems: 64
                       items: &peer
@@ -513,24 +542,25 @@ spec:
                       items: *peer
                 tls:
                   description: >-
-                    Encryption and certificates. It needs an image of 0.3.0 or later. Without Secrets of yours, the operator issues
-                    and renews all certificates.
+                    Encryption and certificates. The operator issues and renews all certificates, unless you name your own
+                    Secrets. TLS needs an image of 0.3.0 or later.
                   type: object
                   default: {}
                   properties:
                     cluster:
                       description: >-
-                        Mutual TLS between the servers. A change restarts them three times, one by one. If it is not set, clusters
-                        founded with 0.3.0 or later have it, and older ones do not.
+                        Mutual TLS between the servers. A change takes three rolling restarts. Removing the field keeps its last
+                        value. If the field was never set, TLS is on, except in clusters created before 0.3.0.
                       type: boolean
                     clients:
                       description: >-
-                        TLS for clients, on the usual ports. Optional also serves plain clients. If it is not set, it is Optional
-                        for clusters founded with 0.3.0 or later, and Disabled for older ones.
+                        TLS for clients, on the usual ports. Optional also accepts plaintext clients. Removing the field keeps its
+                        last value. If the field was never set, the mode is Optional, or Disabled in clusters created before
+                        0.3.0.
                       type: string
                       enum: [Disabled, Optional, Required]
                     hosts:
-                      description: More DNS names or IP addresses for the certificate that the operator issues to the proxies.
+                      description: Extra DNS names or IP addresses for the certificate that the operator issues to the proxies.
                       type: array
                       maxItems: 64
                       items:
@@ -538,14 +568,16 @@ spec:
                         maxLength: 253
                         pattern: '^((\*\.)?[a-z0-9]([-a-z0-9.]*[a-z0-9])?|[0-9a-f]*:[0-9a-f:]+)$'
                     caGeneration:
-                      description: Raise this number to replace the operator's CA and all that it has issued. No pod restarts.
+                      description: >-
+                        Raise this number, which starts at 0, to replace the operator's CA and all certificates from that CA. No
+                        pod restarts.
                       type: integer
                       format: int64
                       minimum: 0
                     clientOverlap:
                       description: >-
-                        How long clients have to pick up a new CA from the connection Secret before the proxies use it, such as 0s
-                        or 24h. If it is not set, they have 720h.
+                        Time for clients to pick up a new CA from the connection Secret before the proxies use that CA, such as 0s
+                        or 24h. The default is 720h.
                       type: string
                       maxLength: 24
                       x-kubernetes-validations:
@@ -553,8 +585,9 @@ spec:
                           message: "not a duration: write it like 0s, 10m or 24h"
                     clusterSecrets:
                       description: >-
-                        Secrets of yours for the servers, with tls.crt and tls.key as cert-manager writes them. Each certificate has
-                        the URI kdb://NAME.NAMESPACE/ROLE, and is for both server and client authentication.
+                        Your own certificates for the servers, instead of certificates from the operator's CA. Each Secret has
+                        tls.crt and tls.key. Each certificate needs the URI kdb://NAME.NAMESPACE/ROLE, and must allow both server
+                        and client authentication.
                       type: object
                       default: {}
                       x-kubernetes-validations:
@@ -563,39 +596,59 @@ spec:
                             (has(self.admin) || !has(self.trust) && !has(self.backup))
                           message: "name a Secret for each of meta, kv, proxy and admin, or none at all"
                       properties:
-                        meta: &roleSecret
-                          description: Name of the Secret with the certificate of this role. The operator has the role admin.
+                        meta:
+                          description: Name of the Secret with the certificate of the meta servers.
                           type: string
                           minLength: 1
                           maxLength: 253
-                        kv: *roleSecret
-                        proxy: *roleSecret
-                        admin: *roleSecret
+                        kv:
+                          description: Name of the Secret with the certificate of the kv servers.
+                          type: string
+                          minLength: 1
+                          maxLength: 253
+                        proxy:
+                          description: Name of the Secret with the certificate of the proxies, for their connections to the servers.
+                          type: string
+                          minLength: 1
+                          maxLength: 253
+                        admin:
+                          description: Name of the Secret with the certificate of the role admin, which the operator and restores use.
+                          type: string
+                          minLength: 1
+                          maxLength: 253
                         backup:
-                          description: Name of the Secret with the certificate of the role backup. Only spec.backup needs it.
+                          description: >-
+                            Name of the Secret with the certificate of the role backup. Only a cluster with spec.backup needs this
+                            Secret.
                           type: string
                           minLength: 1
                           maxLength: 253
                         trust:
-                          description: Name of the Secret whose ca.crt has the CAs to trust. If it is not set, the ca.crt of the four count.
+                          description: >-
+                            Name of the Secret whose ca.crt has the trusted CAs. If unset, the servers trust the ca.crt in the
+                            Secrets for meta, kv, proxy and admin.
                           type: string
                           minLength: 1
                           maxLength: 253
                     clientsSecretName:
-                      description: Name of a Secret of yours with the tls.crt and tls.key that clients see. Its ca.crt goes into the connection Secret.
+                      description: >-
+                        Name of your own Secret with the tls.crt and tls.key that the proxies present to clients. The Secret's
+                        ca.crt is copied to the connection Secret. If unset, the operator's CA issues the certificate.
                       type: string
                       maxLength: 253
                     clientCASecretName:
-                      description: Name of a Secret with a ca.crt. Clients that use TLS must then show a certificate from that CA.
+                      description: >-
+                        Name of a Secret with a ca.crt. TLS clients must present a certificate from that CA. Removing the field
+                        keeps its last value; an empty string turns the check off.
                       type: string
                       maxLength: 253
                 backup:
-                  description: Backups while the cluster serves. They are on if `store` has a url or a claimName. No change here restarts a server.
+                  description: Online backups. Backups are on if `store` has a url or a claimName. Changing these fields restarts no server.
                   type: object
                   default: {}
                   properties:
                     store: &store
-                      description: Where the backups lie, in S3 or on a volume. Clusters may share a store.
+                      description: The backup store, in S3 or on a PVC. Several clusters may share a store.
                       type: object
                       default: {}
                       x-kubernetes-validations:
@@ -616,7 +669,7 @@ spec:
                             - rule: self.matches('^s3://[^/@:]+(/.*)?$')
                               message: "not a place in S3: write it like s3://bucket/prefix"
                         endpoint:
-                          description: Address of a store other than Amazon's, such as https://s3.example.com.
+                          description: URL of an S3-compatible service other than Amazon's, such as https://s3.example.com.
                           type: string
                           maxLength: 512
                           x-kubernetes-validations:
@@ -628,39 +681,43 @@ spec:
                           minLength: 1
                           maxLength: 64
                         virtualHost:
-                          description: Put the bucket's name before the endpoint's host, not into its path.
+                          description: Addresses the bucket as BUCKET.HOST instead of HOST/BUCKET.
                           type: boolean
                         encryption:
-                          description: The server encrypts new objects in this way. If it is not set, the bucket's default applies.
+                          description: Server-side encryption of new objects in S3. If unset, the bucket's default applies.
                           type: string
                           enum: [AES256, "aws:kms", "aws:kms:dsse"]
                         kmsKey:
-                          description: Id, alias or ARN of the key for aws:kms, which it implies.
+                          description: ID, alias or ARN of the KMS key. Setting a key implies the encryption aws:kms.
                           type: string
                           minLength: 1
                           maxLength: 2048
                         credentialsSecretName:
-                          description: Name of a Secret with the keys AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and optionally AWS_SESSION_TOKEN.
+                          description: >-
+                            Name of a Secret with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and optionally AWS_SESSION_TOKEN. New
+                            credentials need no restart.
                           type: string
                           minLength: 1
                           maxLength: 253
                         caSecretName:
-                          description: Name of a Secret whose ca.crt has the endpoint's CA. If it is not set, the public CAs count.
+                          description: Name of a Secret whose ca.crt has the endpoint's CA. If unset, the public CAs are trusted.
                           type: string
                           minLength: 1
                           maxLength: 253
                         serviceAccountName:
-                          description: The service account of the pods, for a platform that gives them a web identity or a pod identity instead of credentials.
+                          description: >-
+                            Service account with EKS Pod Identity or a web identity, instead of credentialsSecretName. GKE and AKS
+                            identities do not work. Use HMAC keys for Google Cloud Storage, and a PVC on Azure.
                           type: string
                           minLength: 1
                           maxLength: 253
                         claimName:
-                          description: Name of a PersistentVolumeClaim of yours, instead of S3. The operator never deletes it.
+                          description: Name of your own PVC that stores the backups, instead of S3. The operator never deletes this PVC.
                           type: string
                           minLength: 1
                           maxLength: 253
                     schedule:
-                      description: When a full backup starts, as in a CronJob, in UTC. Empty means never.
+                      description: Cron schedule of full backups, in UTC. Empty means never.
                       type: string
                       maxLength: 128
                       default: 0 2 * * *
@@ -673,16 +730,18 @@ spec:
                         - rule: self.matches('^([1-9][0-9]{0,4}[dhms])?$')
                           message: "not a duration: write it like 90m, 36h or 14d"
                     archive:
-                      description: Upload the log all the time, so that any second can be restored.
+                      description: Uploads the log continuously, for point-in-time recovery. If false, only full backups can be restored.
                       type: boolean
                       default: true
                     verifySchedule:
-                      description: When a Job downloads and replays a backup to check it, as in a CronJob, in UTC. Empty means never.
+                      description: Cron schedule, in UTC, of a Job that downloads and replays a backup to verify it. Empty means never.
                       type: string
                       maxLength: 128
                       default: ""
                     maxAge:
-                      description: BackupHealthy is False if the newest full backup is older. Make it longer than the schedule's longest pause.
+                      description: >-
+                        Age of the newest full backup at which BackupHealthy becomes False. Set more than the longest interval of
+                        the schedule. A backup Job may run this long, and at least an hour.
                       type: string
                       maxLength: 8
                       default: 26h
@@ -690,18 +749,22 @@ spec:
                         - rule: self.matches('^[1-9][0-9]{0,4}[dhms]$')
                           message: "not a duration: write it like 90m, 36h or 14d"
                     maxVerifyAge:
-                      description: The same for the last verification, if there is a verifySchedule.
+                      description: >-
+                        Age of the last verification at which BackupHealthy becomes False, if verifySchedule is set. Set more than
+                        the longest interval of that schedule. A verification Job may run this long, and at least an hour.
                       type: string
                       maxLength: 8
                       default: 8d
                       x-kubernetes-validations: *age
                     scratch: &scratch
-                      description: Room for the data of the largest shard group, while it is verified or restored.
+                      description: >-
+                        Temporary space for a verification or restore, which must fit the largest shard group. On the node's disk,
+                        15 % must stay free.
                       type: object
                       default: {}
                       properties: &scratchFields
                         size:
-                          description: Size of a volume for each pod, such as 100Gi. Empty means the node's disk.
+                          description: Size of each pod's scratch volume, such as 100Gi. If empty, the pod uses the node's disk.
                           type: string
                           maxLength: 32
                           default: ""
@@ -709,27 +772,32 @@ spec:
                             - rule: self == '' || isQuantity(self)
                               message: "not a size: write it like 10Gi"
                         className:
-                          description: Name of that volume's StorageClass. Empty means the default class of Kubernetes.
+                          description: StorageClass of the scratch volume. Empty means the default class.
                           type: string
                           maxLength: 253
                           default: ""
                     resources: &backupResources
-                      description: CPU and memory of each pod, as for the servers. A missing memory limit is the request, and at least 1Gi.
+                      description: >-
+                        CPU and memory of each kdb-backup pod. A missing memory limit equals the request, but is at least 1Gi. On
+                        the node's disk, a verification or restore requests 1Gi of ephemeral storage, and may also use the size of
+                        all groups' volumes.
                       type: object
                       default: {}
                       x-kubernetes-preserve-unknown-fields: true
                       properties:
-                        requests: *quantities
-                        limits: *quantities
+                        requests: *requests
+                        limits: *limits
                     podTemplate: &backupPods
-                      description: Additions to these pods, on top of spec.podTemplate without its containers. The container's name is backup.
+                      description: >-
+                        Additions to the kdb-backup pods, on top of spec.podTemplate without its containers. The container is
+                        named backup. An injected sidecar must be a native sidecar, or the Job never ends.
                       type: object
                       default: {}
                       properties: *podTemplate
                 restore:
                   description: >-
-                    Fills a new cluster from a backup before its proxies start. It is on if `store` has a url or a claimName. It can be set
-                    only at creation, and may stay or go once the cluster is Ready.
+                    Restores a backup into a new cluster before the proxies start. The restore is on if `store` has a url or a
+                    claimName. Set this field when you create the cluster; you may remove it once the cluster is Ready.
                   type: object
                   # The API server checks the rules against this default, without the defaults of the fields.
                   default: {store: {}, clusterID: "", backup: "", time: ""}
@@ -741,17 +809,21 @@ spec:
                   properties:
                     store: *store
                     clusterID:
-                      description: The status.clusterID of the cluster that made the backup. It may be empty if the store has only one.
+                      description: >-
+                        The status.clusterID of the cluster that took the backup. May be empty if the store has backups of only
+                        one cluster.
                       type: string
                       maxLength: 64
                       default: ""
                     backup:
-                      description: Id of a full backup, such as 20261227-204500-3fa9. Without it and `time`, the newest point is restored.
+                      description: >-
+                        ID of the full backup to restore, such as 20261227-204500-3fa9. Without `backup` and `time`, the newest
+                        recovery point is restored.
                       type: string
                       maxLength: 64
                       default: ""
                     time:
-                      description: The time to restore, with its zone, such as 2026-12-27T20:45:00Z.
+                      description: Target time of a point-in-time recovery, with a time zone, such as 2026-12-27T20:45:00Z.
                       type: string
                       maxLength: 40
                       default: ""
@@ -760,25 +832,29 @@ spec:
                           message: "not a time with a zone: write it like 2026-12-27T20:45:00Z"
                     allowStale:
                       description: >-
-                        If a group did not answer at that time, take its last state and the other groups' newer writes. Otherwise the
-                        newest point is the last one at which all groups answered.
+                        If a shard group was down at the target time, restores its last state together with the other groups'
+                        newer writes. By default, the newest recovery point is the last one at which all groups answered.
                       type: boolean
                     allowMismatch:
-                      description: Accept a replay that ends in another state than the servers had.
+                      description: Accepts a restore whose replayed log gives a different state than the servers had. Off by default.
                       type: boolean
                     anyArchitecture:
-                      description: Replay on another kind of processor than the servers had. Some floating point results may differ.
+                      description: >-
+                        Allows replaying the log on a different CPU architecture than the servers had. Some floating-point results
+                        may differ. Off by default.
                       type: boolean
                     scratch: *scratch
                     resources: *backupResources
                     podTemplate: *backupPods
                 import:
-                  description: Fills the empty cluster from a running Redis or Valkey, and follows its writes. It is on if `from` is set.
+                  description: Live migration from a running Redis or Valkey into the empty cluster. The migration is on if `from` is set.
                   type: object
                   default: {}
                   properties:
                     from:
-                      description: The source, such as redis://redis:6379, or rediss:// for TLS.
+                      description: >-
+                        Address of the source without a password, such as redis://redis:6379, or rediss:// for TLS. For a Redis
+                        Cluster, name any node.
                       type: string
                       maxLength: 300
                       default: ""
@@ -788,7 +864,7 @@ spec:
                         - rule: self.matches('^((rediss?://)?[^ /?]+/?0?)?$')
                           message: "not an address: write it like redis://redis:6379, without a database"
                     user:
-                      description: The user at the source.
+                      description: User name for the login at the source. If unset, the Job logs in as default.
                       type: string
                       maxLength: 253
                     passwordSecretName:
@@ -796,49 +872,63 @@ spec:
                       type: string
                       maxLength: 253
                     passwordSecretKey:
-                      description: The key of the password in that Secret.
+                      description: The key of the source's password in the Secret that passwordSecretName names.
                       type: string
                       maxLength: 253
                       default: password
                     caSecretName:
-                      description: Name of a Secret with the ca.crt of the source's certificate.
+                      description: >-
+                        Name of a Secret whose ca.crt has the CA of the source's certificate. If unset, the public CAs are
+                        trusted.
                       type: string
                       maxLength: 253
                     sourceCertificateSecretName:
-                      description: Name of a Secret with tls.crt and tls.key, if the source demands a client certificate.
+                      description: Name of a Secret with tls.crt and tls.key, if the source requires a client certificate.
                       type: string
                       maxLength: 253
                     targetCertificateSecretName:
-                      description: The same for this cluster, if it has tls.clientCASecretName.
+                      description: >-
+                        Name of a Secret with tls.crt and tls.key, if this cluster requires a client certificate
+                        (spec.tls.clientCASecretName).
                       type: string
                       maxLength: 253
                     step:
-                      description: Switch compares the data and pauses the source's writes. Done confirms that all clients have moved.
+                      description: >-
+                        Step of the live migration. Follow copies the data and all new writes. Switch starts the cutover, which
+                        compares the data and pauses the source's writes. Done confirms that all clients have moved.
                       type: string
                       enum: [Follow, Switch, Done]
                       default: Follow
                     restart:
-                      description: Empties an unfinished import, and starts again. It never empties other data.
+                      description: If true, deletes the data of an unfinished import and starts again. Other data is never deleted.
                       type: boolean
                     maxSpool:
-                      description: The most writes that may wait to be applied, 4Gi by default.
+                      description: Maximum size of the source's writes that wait to be applied. The default is 4Gi.
                       type: string
                       maxLength: 32
                       x-kubernetes-validations:
                         - rule: isQuantity(self) && !quantity(self).isLessThan(quantity('1Mi'))
                           message: "not a size of at least 1Mi: write it like 10Gi"
                     scratch:
-                      description: Room for the source's snapshot plus maxSpool.
+                      description: >-
+                        Temporary space for the source's snapshot plus maxSpool. On the node's disk, the import stops before less
+                        than 15 % is free.
                       type: object
                       default: {}
                       properties: *scratchFields
                     resources: *backupResources
-                    podTemplate: *backupPods
+                    podTemplate:
+                      description: >-
+                        Additions to the import's pod, as in spec.backup.podTemplate. Add labels if a NetworkPolicy protects the
+                        source. KDB_MAX_PAUSE in the env of the container backup sets `--max-pause`.
+                      type: object
+                      default: {}
+                      properties: *podTemplate
                 rescue:
                   description: >-
-                    Gives up shard groups that have lost their majority, and fills their slots into new groups from the best copies.
-                    Acknowledged writes may be lost. The condition Ready has the patch. The Job uses the store, scratch, resources and
-                    podTemplate of `backup`.
+                    Quorum-loss recovery. Abandons shard groups that have lost their majority, and recovers their slots into new
+                    groups from the best copies. Acknowledged writes may be lost. The condition Ready shows the patch to apply.
+                    The Job uses the store, scratch, resources and podTemplate of spec.backup.
                   type: object
                   default: {}
                   x-kubernetes-validations:
@@ -848,7 +938,7 @@ spec:
                       message: "acceptEmptySlots and chooseAgain belong to a rescue: set groups and acceptDataLoss, or remove them too"
                   properties:
                     groups:
-                      description: Ids of the lost shard groups.
+                      description: IDs of the lost shard groups.
                       type: array
                       maxItems: 1024
                       items:
@@ -857,27 +947,28 @@ spec:
                         minimum: 1
                     acceptDataLoss:
                       description: >-
-                        The token in status.outage.token. It names the cluster, the groups and their last terms, so it is ignored at
-                        any other outage. It also has the times of their best copies, and accepts no older ones.
+                        Set to status.outage.token to accept the data loss. The token names the cluster, the groups and their last
+                        terms, so it is ignored in any other outage. The token also has the times of the best copies, and accepts
+                        no older copy.
                       type: string
                       maxLength: 16384
                       x-kubernetes-validations: &token
                         - rule: self.matches('^[-0-9a-zA-Z]+-g[0-9]+t[0-9]+(w[0-9]+)?$')
                           message: "not the token of an outage: copy it from status.outage.token"
                     acceptEmptySlots:
-                      description: The same token, to let slots become empty if no member and no store has them.
+                      description: Set to the token of acceptDataLoss to let slots become empty if no member and no backup has their data.
                       type: string
                       maxLength: 16384
                       x-kubernetes-validations: *token
                     chooseAgain:
-                      description: The same token, to take the next best copy if the chosen one is lost too.
+                      description: Set to the token of acceptDataLoss to use the next best copy if the chosen copy is lost too.
                       type: string
                       maxLength: 16384
                       x-kubernetes-validations: *token
                 replacementDelay:
                   description: >-
-                    How long a node may be away before its members get new volumes on other nodes, such as 30s, 10m or 1h30m. Never
-                    turns that off, and also the replacement of quarantined members.
+                    How long a node may be unavailable before its members get new volumes on other nodes, such as 30s, 10m or
+                    1h30m. The value Never turns off this replacement, and the replacement of quarantined members.
                   type: string
                   maxLength: 24
                   default: 10m
@@ -886,8 +977,8 @@ spec:
                       message: "not a delay: write it like 30s, 10m or 1h30m, or Never"
                 moveMembers:
                   description: >-
-                    Lets the operator replace healthy members, one in a group at a time: for another storage class or size, and to
-                    make FaultTolerant True. A group of three has no spare member meanwhile.
+                    Lets the operator replace healthy members, one per group at a time, to change the storage class or size, or to
+                    make FaultTolerant True. During a replacement, a group of three cannot survive another failure.
                   type: boolean
                   default: false
                 hibernate:
@@ -900,74 +991,76 @@ spec:
                   default: false
                 deletionPolicy:
                   description: >-
-                    What happens to the data when the KDBCluster is deleted. Retain keeps the volumes and the generated Secret, and a
-                    new KDBCluster of the same name uses them again. Delete removes them.
+                    Policy for the data when the KDBCluster is deleted. Retain keeps the volumes and the generated Secret, which a
+                    new KDBCluster of the same name reuses. Delete removes the volumes and that Secret.
                   type: string
                   enum: [Retain, Delete]
                   default: Retain
             status:
-              description: What the operator found. It is never to be edited.
+              description: The observed state of the cluster. Only the operator writes the status.
               type: object
               # A new cluster must not look finished to tools that compare observedGeneration with metadata.generation.
               default: {observedGeneration: -1}
               properties:
                 observedGeneration:
-                  description: The metadata.generation that this status is about.
+                  description: The metadata.generation that this status describes.
                   type: integer
                   format: int64
                   default: -1
                 clusterID:
-                  description: Id that the cluster got when it was created. Its volumes accept no other.
+                  description: ID that the cluster got at bootstrap. The volumes work only with this ID.
                   type: string
                 version:
                   description: Version of ERaftKDB that the servers run.
                   type: string
                 passwordSecret:
-                  description: Name of the Secret that has the password. The operator does not make it anew if it is deleted.
+                  description: Name of the Secret with the password. The operator does not recreate this Secret if it is deleted.
                   type: string
                 storage:
-                  description: The size of the smallest volume. The sizes in the spec can be lowered as far as this.
+                  description: Sizes of the smallest volumes. The sizes in the spec can be lowered to these values.
                   type: object
                   required: [meta, shards]
                   properties:
                     meta:
-                      description: The size for the meta group.
+                      description: Size of the smallest volume of the meta group.
                       type: string
                       maxLength: 32
                     shards:
-                      description: The size for the shard groups.
+                      description: Size of the smallest volume of the shard groups.
                       type: string
                       maxLength: 32
                 tls:
-                  description: Present while the cluster uses TLS.
+                  description: The TLS modes and certificates in use. Present while the cluster uses TLS.
                   type: object
                   properties:
                     cluster:
-                      description: The step that the servers have or restart with. It is off, accept, dial or require.
+                      description: TLS step that the servers run or restart with, which is off, accept, dial or require.
                       type: string
                     clients:
-                      description: Disabled, Optional or Required.
+                      description: TLS mode for clients, which is Disabled, Optional or Required.
                       type: string
                     expires:
                       description: When the first certificate or its CA expires.
                       type: string
                       format: date-time
                     rotation:
-                      description: Present while the CA changes. It is Trusting, Reissuing, Dropping or WaitingForClients.
+                      description: Step of a running CA rotation, which is Trusting, Reissuing, Dropping or WaitingForClients.
                       type: string
                 backup:
-                  description: Present while the cluster makes backups.
+                  description: State of the backups. Present while backups are on.
                   type: object
                   properties:
                     location:
-                      description: The cluster's id and its store. All other fields are about this location.
+                      description: The cluster ID and the store that status.backup describes.
                       type: string
                     restorableFrom:
                       description: Start of the newest window that can be restored.
                       type: string
                       format: date-time
                     restorableTo:
-                      description: Its end. It moves once a minute; the archive itself is a few seconds old.
+                      description: >-
+                        End of the newest window that can be restored. The field is updated once a minute; the archive itself is a
+                        few seconds old.
                       type: string
                       format: date-time
                     newest:
@@ -978,27 +1071,30 @@ spec:
                       description: When a verification last succeeded.
                       type: string
                       format: date-time
-                    backupFailure: &failure
-                      description: The last Job of this kind that failed, until a later one succeeds.
+                    backupFailure:
+                      description: The last failed backup Job. Present until a later backup succeeds.
                       type: object
-                      properties:
+                      properties: &failure
                         time:
-                          description: When it failed.
+                          description: When the Job failed.
                           type: string
                           format: date-time
                         message:
-                          description: Why it failed.
+                          description: Why the Job failed.
                           type: string
-                    verifyFailure: *failure
+                    verifyFailure:
+                      description: The last failed verification Job. Present until a later verification succeeds.
+                      type: object
+                      properties: *failure
                 restored:
-                  description: What spec.restore has restored.
+                  description: The result of spec.restore.
                   type: object
                   properties:
                     backup:
-                      description: Id of the full backup.
+                      description: ID of the full backup that was restored.
                       type: string
                     time:
-                      description: The time that the data is from.
+                      description: The point in time that was restored.
                       type: string
                       format: date-time
                     warnings:
@@ -1014,26 +1110,26 @@ spec:
                       type: string
                       maxLength: 256
                     store:
-                      description: Its store.
+                      description: The store that the backup was restored from.
                       type: string
                       maxLength: 2048
                     allowStale:
-                      description: Its allowStale. It is present with the store.
+                      description: The value of spec.restore.allowStale during the restore. Present together with `store`.
                       type: boolean
                 import:
-                  description: Present while spec.import has a source.
+                  description: Progress of the live migration. Present while spec.import has a source.
                   type: object
                   properties:
                     from:
-                      description: The source that the other fields are about.
+                      description: Address of the source that status.import describes.
                       type: string
                     phase:
                       description: >-
-                        Pending, Connecting, Receiving, Checking, Loading, Following, CaughtUp, Comparing, Pausing, ClientsMayMove or
-                        Switched, in this order. Otherwise Failed, Skipped or Unknown.
+                        Phase of the live migration. The order is Pending, Connecting, Receiving, Checking, Loading, Following,
+                        CaughtUp, Comparing, Pausing, ClientsMayMove, Switched. The other values are Failed, Skipped and Unknown.
                       type: string
                     message:
-                      description: What happens, or what to do.
+                      description: The current activity of the import, or your next step.
                       type: string
                     pod:
                       description: The pod that runs the import, or that told clients to move.
@@ -1043,26 +1139,26 @@ spec:
                       type: integer
                       format: int64
                     lagSeconds:
-                      description: How far the cluster is behind the source.
+                      description: Seconds by which the cluster lags behind the source.
                       type: integer
                       format: int64
                     percent:
-                      description: Progress of Receiving, Checking or Loading.
+                      description: Progress of the phase Receiving, Checking or Loading, in percent.
                       type: integer
                       format: int64
                     secondsLeft:
-                      description: An estimate for this phase.
+                      description: Estimated seconds until the current phase ends.
                       type: integer
                       format: int64
                     clientsMayMove:
                       description: True from the phase ClientsMayMove on. No new Job starts then.
                       type: boolean
                 outage:
-                  description: Present while groups have no majority.
+                  description: Details of a quorum loss. Present while a group has no majority.
                   type: object
                   properties:
                     token:
-                      description: The value for spec.rescue.acceptDataLoss that gives up all of these shard groups.
+                      description: The value for spec.rescue.acceptDataLoss that abandons all lost shard groups.
                       type: string
                     command:
                       description: The kubectl command that sets spec.rescue.
@@ -1081,88 +1177,103 @@ spec:
                             type: integer
                             format: int64
                           term:
-                            description: The last term in which it had a leader.
+                            description: The last Raft term in which the group had a leader.
                             type: integer
                             format: int64
                           forGood:
-                            description: True if waiting does not help. False if members that are away could bring the majority back.
+                            description: True if the loss is permanent. False if unavailable members could bring the majority back.
                             type: boolean
                           abandoned:
-                            description: True if it never serves again, whichever members return.
+                            description: True if the group will never serve again, even if members return.
                             type: boolean
                           causes:
-                            description: What became of its members.
+                            description: Why each missing member is unavailable.
                             type: string
                           bestCopy:
                             description: The member that has the newest data. The backup store may have newer data.
                             type: string
                           wholeUntil:
-                            description: That member has every write that was acknowledged before this time.
+                            description: The best copy has every write that was acknowledged before this time.
                             type: string
                             format: date-time
                           bestSeen:
-                            description: The best copy that a member has reported during this outage. That member may be away now.
+                            description: The best copy that any member has reported during this outage. That member may be unavailable now.
                             type: object
                             properties:
                               copy:
-                                description: As bestCopy.
+                                description: The member that reported the best copy during this outage.
                                 type: string
                               wholeUntil:
-                                description: As wholeUntil.
+                                description: The best reported copy has every write that was acknowledged before this time.
                                 type: string
                                 format: date-time
                 operator:
-                  description: Which operator acts on the cluster.
+                  description: The operator that manages the cluster.
                   type: object
                   properties:
                     namespace:
-                      description: Its namespace.
+                      description: Namespace of the managing operator.
                       type: string
                     rival:
-                      description: The namespace of another operator, which takes over if the first does not answer it.
+                      description: Namespace of a second operator, which takes over if the managing operator is silent for 90 seconds.
                       type: string
                     asked:
-                      description: When the other operator asked last.
+                      description: When the second operator last asked whether the managing operator is running.
                       type: string
                       format: date-time
                     answered:
-                      description: True if the acting operator has answered since.
+                      description: True if the managing operator has answered the second operator's last request.
                       type: boolean
                 rescue:
-                  description: The rescue that is under way, or else the last one.
+                  description: The running quorum-loss recovery, or else the last one.
                   type: object
                   properties:
                     groups:
-                      description: Ids of the groups that it gives up.
+                      description: IDs of the groups that the recovery abandons.
                       type: array
                       items:
                         type: integer
                         format: int64
                     slotsLeft:
-                      description: Slots that are not served yet. It is present once the copies are replayed.
+                      description: Number of slots that are not served yet. Present once the copies are replayed.
                       type: integer
                       format: int32
                     wholeUntil:
-                      description: Writes to these groups that were acknowledged after this time may be lost. Absent if not known.
+                      description: Writes to the lost groups that were acknowledged after this time may be lost. Absent if unknown.
                       type: string
                       format: date-time
                     report:
                       description: Where each slot comes from, and what may be lost.
                       type: string
                     ended:
-                      description: When it ended.
+                      description: When the recovery ended.
                       type: string
                       format: date-time
                     keptClaims:
-                      description: The claims of rescued groups. They stay until you delete them.
+                      description: PVCs of the abandoned groups. These PVCs stay until you delete them.
                       type: array
                       items:
                         type: string
                     ignored:
                       description: Why spec.rescue has no effect.
                       type: string
+                declaredTLS:
+                  description: >-
+                    The last explicit values of the fields that turn TLS on or off. Each value applies while spec.tls omits its
+                    field.
+                  type: object
+                  properties:
+                    cluster:
+                      description: The last explicit value of spec.tls.cluster.
+                      type: boolean
+                    clients:
+                      description: The last explicit value of spec.tls.clients.
+                      type: string
+                    clientCASecretName:
+                      description: The last explicit value of spec.tls.clientCASecretName.
+                      type: string
                 declaredDatabases:
-                  description: The databases of spec.databases, and those that have left it but may still have their limit.
+                  description: The databases in spec.databases, and removed entries whose limit may still apply.
                   type: array
                   items:
                     type: integer
@@ -1178,30 +1289,30 @@ spec:
                         type: integer
                         format: int32
                       confirm:
-                        description: The value that the entry needs.
+                        description: The value to set as `confirm` in the entry of spec.databases.
                         type: string
                       message:
-                        description: What the change would endanger.
+                        description: The risk of the new limit.
                         type: string
                 balance:
-                  description: Present once the cluster balances itself.
+                  description: State of automatic balancing. Present once balancing has been turned on.
                   type: object
                   properties:
                     declared:
                       description: True if spec.shards.balance has turned balancing on.
                       type: boolean
                     moves:
-                      description: The balancer's newest moves, the oldest first.
+                      description: The balancer's latest slot migrations, oldest first.
                       type: array
                       items:
                         type: object
                         properties:
                           index:
-                            description: The move's place in meta's log.
+                            description: Index of the slot migration in meta's log.
                             type: integer
                             format: int64
                           message:
-                            description: What moved, and why.
+                            description: Which slots migrated, and why.
                             type: string
                 proxyReplicas:
                   description: Number of proxy pods.
@@ -1214,18 +1325,18 @@ spec:
                   description: Healthy members and all members, of meta and all shard groups, such as 7/7.
                   type: string
                 scaling:
-                  description: Present while the number of groups differs from shards.count, or slots move.
+                  description: Progress of scaling. Present while the number of groups differs from spec.shards.count, or slots migrate.
                   type: object
                   properties:
                     reason:
                       description: ScalingOut, ScalingIn, MovingSlots, or why scaling waits. The condition Progressing says more.
                       type: string
                     slotsLeft:
-                      description: Slots that still have to move.
+                      description: Number of slots that still have to migrate.
                       type: integer
                       format: int32
                     summary:
-                      description: Both in one line, for `kubectl get`.
+                      description: The reason and the remaining slots in one line, for `kubectl get`.
                       type: string
                 groups:
                   description: The groups as their leaders see them; gid 0 is meta.
@@ -1242,11 +1353,11 @@ spec:
                         format: int64
                       state:
                         description: >-
-                          Joining, Joined, Leaving (it gives its slots away), Abandoned (a rescue takes them) or Retired (its objects
-                          are being deleted).
+                          State of the group, which is Joining, Joined, Leaving (its slots are migrating away), Abandoned (by a
+                          quorum-loss recovery) or Retired (its objects are being deleted).
                         type: string
                       leader:
-                        description: Id of the member that leads; 0 if none is known.
+                        description: Member ID of the leader, or 0 if no leader is known.
                         type: integer
                         format: int64
                       slots:
@@ -1262,17 +1373,19 @@ spec:
                           required: [id]
                           properties:
                             id:
-                              description: Id of the member. It is never used again in the group.
+                              description: ID of the member. A group never reuses an ID.
                               type: integer
                               format: int64
                             address:
-                              description: Where the member is reached.
+                              description: Host and port of the member.
                               type: string
                             state:
-                              description: How the leader sees the member.
+                              description: >-
+                                The role that the member reports, such as leader or follower. The value is unknown if the server
+                                does not answer, and lost if the server no longer has this member's data.
                               type: string
                             lag:
-                              description: Log entries that the member does not have yet.
+                              description: Number of log entries that the member does not have yet. A lag below 10,000 is shown as 0.
                               type: integer
                               format: int64
                 conditions:
@@ -1298,20 +1411,20 @@ spec:
                         description: Name of the condition, such as Ready.
                         type: string
                       status:
-                        description: True, False or Unknown.
+                        description: Status of the condition, which is True, False or Unknown.
                         type: string
                         enum: ["True", "False", Unknown]
                       reason:
-                        description: One word for the cause.
+                        description: The cause of the condition's status, as one CamelCase word.
                         type: string
                       message:
-                        description: What is so, and what to do about it.
+                        description: Details of the condition, and the action to take.
                         type: string
                       lastTransitionTime:
-                        description: When the status last changed.
+                        description: When the condition's status last changed.
                         type: string
                         format: date-time
                       observedGeneration:
-                        description: The metadata.generation that the condition is about.
+                        description: The metadata.generation that the condition describes.
                         type: integer
                         format: int64

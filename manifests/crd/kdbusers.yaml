@@ -41,12 +41,12 @@ spec:
             metadata:
               type: object
             spec:
-              description: What the user should be.
+              description: The desired state of the user.
               type: object
               required: [cluster, rules]
               properties:
                 cluster:
-                  description: Name of a KDBCluster in the same namespace. It cannot change.
+                  description: Name of a KDBCluster in the same namespace. The field is immutable.
                   type: string
                   minLength: 1
                   maxLength: 40
@@ -54,12 +54,12 @@ spec:
                     - rule: self == oldSelf
                       message: "a user cannot move to another cluster: create another KDBUser"
                 username:
-                  description: The name that clients give. If it is not set, it is the name of this object.
+                  description: The name that clients log in with. The default is the name of the KDBUser.
                   type: string
                   minLength: 1
                   maxLength: 256
                 rules:
-                  description: The user's rules, such as "~app:* +@read +@write". The user is on unless they say off.
+                  description: The user's ACL rules, such as "~app:* +@read +@write". The user is on unless the rules include off.
                   type: string
                   maxLength: 32768
                   x-kubernetes-validations:
@@ -70,7 +70,7 @@ spec:
                   type: string
                   maxLength: 253
             status:
-              description: What the operator found. It is never to be edited.
+              description: The observed state. Only the operator writes the status.
               type: object
               default:
                 observedGeneration: -1
@@ -82,7 +82,7 @@ spec:
                     lastTransitionTime: "1970-01-01T00:00:00Z"
               properties:
                 observedGeneration:
-                  description: The metadata.generation that this status is about.
+                  description: The metadata.generation that this status describes.
                   type: integer
                   format: int64
                 conditions:
@@ -98,20 +98,20 @@ spec:
                         description: Name of the condition.
                         type: string
                       status:
-                        description: True, False or Unknown.
+                        description: Status of the condition, which is True, False or Unknown.
                         type: string
                         enum: ["True", "False", Unknown]
                       reason:
-                        description: One word for the cause.
+                        description: The cause of the condition's status, as one CamelCase word.
                         type: string
                       message:
-                        description: What is so, and what to do about it.
+                        description: Details of the condition, and the action to take.
                         type: string
                       lastTransitionTime:
-                        description: When the status last changed.
+                        description: When the condition's status last changed.
                         type: string
                         format: date-time
                       observedGeneration:
-                        description: The metadata.generation that the condition is about.
+                        description: The metadata.generation that the condition describes.
                         type: integer
                         format: int64

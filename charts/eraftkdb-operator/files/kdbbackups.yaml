@@ -43,12 +43,12 @@ spec:
             metadata:
               type: object
             spec:
-              description: What to back up.
+              description: The cluster to back up.
               type: object
               required: [cluster]
               properties:
                 cluster:
-                  description: Name of a KDBCluster in the same namespace. It cannot change.
+                  description: Name of a KDBCluster in the same namespace. The field is immutable.
                   type: string
                   minLength: 1
                   maxLength: 40
@@ -56,7 +56,7 @@ spec:
                     - rule: self == oldSelf
                       message: "a backup cannot move to another cluster: create another KDBBackup"
             status:
-              description: What the operator found. It is never to be edited.
+              description: The observed state. Only the operator writes the status.
               type: object
               default:
                 observedGeneration: -1
@@ -68,28 +68,28 @@ spec:
                     lastTransitionTime: "1970-01-01T00:00:00Z"
               properties:
                 observedGeneration:
-                  description: The metadata.generation that this status is about.
+                  description: The metadata.generation that this status describes.
                   type: integer
                   format: int64
                 job:
-                  description: Name of the Job. It is deleted a day after its end.
+                  description: Name of the backup Job, which is deleted a day after it ends.
                   type: string
                 location:
-                  description: The cluster's id and its store.
+                  description: The cluster ID and the store that has the backup.
                   type: string
                 backup:
-                  description: Id of the backup, for spec.restore.backup.
+                  description: ID of the backup, for spec.restore.backup.
                   type: string
                 time:
-                  description: The time that the data is from.
+                  description: The point in time that the backup restores.
                   type: string
                   format: date-time
                 bytes:
-                  description: Size of the backup.
+                  description: Size of the backup, in bytes.
                   type: integer
                   format: int64
                 uploadedBytes:
-                  description: The part of it that the store did not have yet.
+                  description: Bytes of the backup that were uploaded, because the store did not have them yet.
                   type: integer
                   format: int64
                 conditions:
@@ -105,20 +105,20 @@ spec:
                         description: Name of the condition.
                         type: string
                       status:
-                        description: True, False or Unknown.
+                        description: Status of the condition, which is True, False or Unknown.
                         type: string
                         enum: ["True", "False", Unknown]
                       reason:
-                        description: One word for the cause.
+                        description: The cause of the condition's status, as one CamelCase word.
                         type: string
                       message:
-                        description: What is so, and what to do about it.
+                        description: Details of the condition, and the action to take.
                         type: string
                       lastTransitionTime:
-                        description: When the status last changed.
+                        description: When the condition's status last changed.
                         type: string
                         format: date-time
                       observedGeneration:
-                        description: The metadata.generation that the condition is about.
+                        description: The metadata.generation that the condition describes.
                         type: integer
                         format: int64
