@@ -61,6 +61,9 @@ func switchTLSOn(e *env) {
 	}
 	e.awaitWhole(allPods)
 	e.awaitSecure("PlainClientsAllowed")
+	// An upgrade that forgets the values keeps TLS on.
+	e.upgradeChart("--set=proxy.service.type=NodePort")
+	e.awaitMessage("my", "Secure", "PlainClientsAllowed", "spec.tls.cluster was removed", "spec.tls.clients was removed")
 	t.finish()
 	t.noErrors()
 

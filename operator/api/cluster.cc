@@ -62,7 +62,24 @@ absl::Status ParseDelay(const Json& spec, Cluster* cluster) {
   return absl::OkStatus();
 }
 
-absl::Status ParseTls(const Json& spec, Tls* tls) {
+// Returns spec.tls with the last explicit value of each switch that it omits. Helm and kubectl
+// apply remove a field that the user forgets, and that must not turn TLS off. These fields must
+// have no default in the CRD or the chart, because a default looks like an explicit value.
+Json KeepDeclaredTls(const Json& object, Tls* tls) {
+  Json spec = ObjectAt(object, "/spec/tls");
+  const Json before = ObjectAt(object, "/status/declaredTLS");
+  for (const char* field : {"cluster", "clients", "clientCASecretName"}) {
+    if (!spec.contains(field) && before.contains(field)) {
+      spec[field] = before[field];
+      tls->kept_fields.emplace_back(field);
+    }
+    if (spec.contains(field) && spec[field] != "") tls->declared[field] = spec[field];
+  }
+  return spec;
+}
+
+absl::Status ParseTls(const Json& object, Tls* tls) {
+  const Json spec = KeepDeclaredTls(object, tls);
   const Json& cluster = PartAt(spec, "/cluster");
   if (cluster.is_boolean()) tls->cluster = cluster.get<bool>();
   const std::string clients = TextAt(spec, "/clients");
@@ -135,7 +152,7 @@ absl::StatusOr<Cluster> ParseCluster(const Json& object) {
   cluster.common_labels = ObjectAt(spec, "/commonLabels");
   cluster.common_annotations = ObjectAt(spec, "/commonAnnotations");
   cluster.network_policy = ParseNetworkPolicy(PartAt(spec, "/networkPolicy"));
-  KDB_RETURN_IF_ERROR(ParseTls(PartAt(spec, "/tls"), &cluster.tls));
+  KDB_RETURN_IF_ERROR(ParseTls(object, &cluster.tls));
   KDB_ASSIGN_OR_RETURN(cluster.backup, ParseBackup(PartAt(spec, "/backup")));
   cluster.restore = ParseRestore(PartAt(spec, "/restore"));
   cluster.live_import = ParseImport(PartAt(spec, "/import"));

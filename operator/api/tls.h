@@ -8,6 +8,8 @@
 #include <string>
 #include <vector>
 
+#include "operator/kube/api.h"
+
 namespace kdb::api {
 
 // The servers' setting `tls`. Servers work together if they are at most one step apart.
@@ -20,7 +22,7 @@ inline constexpr const char* kTlsRoles[] = {"meta", "kv", "proxy", "admin"};
 inline constexpr char kBackupRole[] = "backup";
 
 struct Tls {
-  std::optional<bool> cluster;       // nothing: as recorded when the cluster was founded
+  std::optional<bool> cluster;       // nothing: never set, so the default from bootstrap applies
   std::optional<ClientTls> clients;  // the same
   std::vector<std::string> hosts;    // more names for the certificate that clients see
   int64_t ca_generation = 0;         // a higher one replaces the operator's CA
@@ -32,6 +34,10 @@ struct Tls {
   std::string backup_secret;
   std::string clients_secret;
   std::string client_ca_secret;  // empty: clients need no certificate
+
+  // For status.declaredTLS: the last explicit values of the fields that turn TLS on or off.
+  kube::Json declared;
+  std::vector<std::string> kept_fields;  // the fields of `declared` that the spec omits
 };
 
 struct PodTls {

@@ -332,5 +332,18 @@ TEST_F(CertificatesTest, OnlyTheClientCaSecretDemandsCertificatesOfClients) {
   EXPECT_EQ(processes_["my-proxy-0"].clients.authorities, ca.certificate);
 }
 
+TEST_F(CertificatesTest, OnlyAnEmptyNameTurnsClientCertificatesOff) {
+  const tls::KeyPair ca = NewCa();
+  WriteSecret("applications", {{"ca.crt", ca.certificate}});
+  Install(R"({"tls": {"clientCASecretName": "applications"}})");
+  PatchSpec(R"({"tls": null})");
+  Finish(/*restarts=*/true);
+  EXPECT_EQ(processes_["my-proxy-0"].clients.authorities, ca.certificate);
+  PatchSpec(R"({"tls": {"clientCASecretName": ""}})");
+  Finish();
+  EXPECT_EQ(processes_["my-proxy-0"].clients.authorities, "");
+  EXPECT_FALSE(Status().contains("declaredTLS"));
+}
+
 }  // namespace
 }  // namespace kdb::controller

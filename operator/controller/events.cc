@@ -7,6 +7,7 @@
 
 #include "operator/controller/conditions.h"
 #include "operator/controller/rescue_status.h"
+#include "operator/controller/security.h"
 
 namespace kdb::controller {
 namespace {
@@ -35,13 +36,22 @@ std::optional<Event> ScalingEvent(const api::Cluster& cluster, const tasks::Outc
   return Event{false, "Scaled", count + ", and the cluster has that many groups"};
 }
 
-bool WarnsOfRounds(const kube::Json& status) {
-  return TextAt(ConditionIn(status, "Progressing"), "/message").find(kManyCrossGroup) !=
-         std::string::npos;
+// True if the condition's message has the warning now, and did not have it in the last status.
+bool BeginsToWarn(const api::Cluster& cluster, const kube::Json& status, const char* condition,
+                  const char* warning) {
+  const auto warns = [&](const kube::Json& one) {
+    return TextAt(ConditionIn(one, condition), "/message").find(warning) != std::string::npos;
+  };
+  return warns(status) && !warns(cluster.status);
+}
+
+std::optional<Event> NopassEvent(const api::Cluster& cluster, const kube::Json& status) {
+  if (!BeginsToWarn(cluster, status, "Secure", kNopassIgnored)) return std::nullopt;
+  return Event{true, "NopassIgnored", kNopassIgnored};
 }
 
 std::optional<Event> RoundsEvent(const api::Cluster& cluster, const kube::Json& status) {
-  if (!WarnsOfRounds(status) || WarnsOfRounds(cluster.status)) return std::nullopt;
+  if (!BeginsToWarn(cluster, status, "Progressing", kManyCrossGroup)) return std::nullopt;
   return Event{true, "ManyCrossGroupCommands", kManyCrossGroup};
 }
 
@@ -97,8 +107,8 @@ std::optional<Event> AbandonedImportEvent(const api::Cluster& cluster) {
   }
   return Event{true, "ImportAbandoned",
                "clients were told to move, but spec.import no longer names " + source +
-                   ". Its pause ends, and nothing copies writes in either direction: "
-                   "point all clients at one side now"};
+                   ". The source's write pause ends, and nothing copies writes in either "
+                   "direction: point all clients at one side now"};
 }
 
 void AddSharingEvents(const api::Cluster& cluster, const kube::Json& status,
@@ -124,11 +134,12 @@ void AddSharingEvents(const api::Cluster& cluster, const kube::Json& status,
 std::vector<Event> EventsOf(const api::Cluster& cluster, const tasks::Pass& pass,
                             const kube::Json& status) {
   std::vector<Event> events;
-  for (const auto& event : {ReadyEvent(cluster, pass.Worst(tasks::Concern::kHealth), status),
-                            ScalingEvent(cluster, pass.Worst(tasks::Concern::kScaling), status),
-                            RoundsEvent(cluster, status), BackupEvent(cluster, status),
-                            RestoreEvent(cluster, status), RescueEvent(cluster, status),
-                            ImportEvent(cluster, status), AbandonedImportEvent(cluster)}) {
+  for (const auto& event :
+       {ReadyEvent(cluster, pass.Worst(tasks::Concern::kHealth), status),
+        ScalingEvent(cluster, pass.Worst(tasks::Concern::kScaling), status),
+        RoundsEvent(cluster, status), BackupEvent(cluster, status), RestoreEvent(cluster, status),
+        RescueEvent(cluster, status), ImportEvent(cluster, status), AbandonedImportEvent(cluster),
+        NopassEvent(cluster, status)}) {
     if (event) events.push_back(*event);
   }
   AddSharingEvents(cluster, status, &events);

@@ -21,8 +21,8 @@ using Gaps = std::vector<tasks::Problem>;
 void FindServerGaps(const tasks::Scope& scope, const api::PodTls& wanted, Gaps* gaps) {
   if (wanted.step == api::TlsStep::kOff) {
     gaps->push_back({"ClusterTLSOff",
-                     "the servers obey anybody who reaches them: set spec.tls.cluster to true, "
-                     "with an image of 0.3.0 or later"});
+                     "the servers accept requests from anyone who can reach them: set "
+                     "spec.tls.cluster to true, with an image of 0.3.0 or later"});
     return;
   }
   for (const tasks::Server& server : scope.servers) {
@@ -36,14 +36,15 @@ void FindClientGaps(const tasks::Scope& scope, const api::PodTls& wanted, Gaps* 
   if (wanted.clients != api::ClientTls::kRequired) {
     gaps->push_back({wanted.ServesClients() ? "PlainClientsAllowed" : "ClientTLSOff",
                      "clients may send passwords in plain text: set spec.tls.clients to Required "
-                     "when all use TLS"});
+                     "once all clients use TLS"});
   } else {
     for (const kube::Object& pod : scope.ProxyPods()) {
       const api::PodTls tls = resources::TlsOf(*pod);
       if (tls.clients == wanted.clients && tls.client_certificates == wanted.client_certificates) {
         continue;
       }
-      gaps->push_back({"SwitchingTLS", kube::NameOf(*pod) + " has older settings for clients"});
+      gaps->push_back({"SwitchingTLS",
+                       kube::NameOf(*pod) + " still has the previous TLS settings for clients"});
       break;
     }
   }
@@ -97,7 +98,7 @@ Condition SecureWithoutGaps(const tasks::Scope& scope) {
   for (const tasks::Server* server : VitalServers(scope)) {
     if (!server->status) return {"Unknown", "MembersUnavailable", server->pod + " does not answer"};
   }
-  if (!scope.catalog) return {"Unknown", "MetaUnavailable", "the users are not known"};
+  if (!scope.catalog) return {"Unknown", "MetaUnavailable", "cannot read the users from meta"};
   return {"True", "Protected", "servers and clients must use TLS"};
 }
 
@@ -112,6 +113,15 @@ Condition Secure(const tasks::Scope& scope, const tasks::Pass& pass) {
        {scope.memory.certificates.warning, pass.Of("rotation").message, NoteOnDefaultUser(scope)}) {
     if (!note.empty()) secure.message += "; " + note;
   }
+  const api::Tls& tls = scope.cluster.tls;
+  for (const std::string& field : tls.kept_fields) {
+    secure.message += fmt::format("; spec.tls.{} was removed, so its last value still applies: {}",
+                                  field, tls.declared.value(field, kube::Json("")).dump());
+  }
+  if (!tls.kept_fields.empty()) {
+    secure.message += R"( (to turn a field off, set it to false, Disabled or ""))";
+  }
+  if (scope.memory.nopass_ignored) secure.message += fmt::format("; {}", kNopassIgnored);
   return secure;
 }
 

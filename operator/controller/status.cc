@@ -88,10 +88,11 @@ Outcome Scaling(const Scope& scope, const tasks::Pass& pass) {
     return outcome;
   }
   if (scope.cluster.hibernate)
-    return tasks::Deferred(before, "scaling goes on when the cluster wakes");
-  return tasks::Deferred(before, scope.cluster.paused
-                                     ? "the operator is paused; moves that have begun go on"
-                                     : "scaling goes on when the cluster is repaired");
+    return tasks::Deferred(before, "scaling continues when the cluster wakes");
+  return tasks::Deferred(before,
+                         scope.cluster.paused
+                             ? "the operator is paused; slot migrations that have started continue"
+                             : "scaling continues when the cluster is repaired");
 }
 
 // `summary` is a column of `kubectl get`.
@@ -232,6 +233,7 @@ Json StatusOf(const Scope& scope, const tasks::Pass& pass, const std::string& no
   if (std::string versions = Versions(scope); !versions.empty()) status["version"] = versions;
   if (!scaling.done()) status["scaling"] = ScalingJson(scope, scaling);
   if (Json tls = TlsStatus(scope); !tls.is_null()) status["tls"] = std::move(tls);
+  if (!scope.cluster.tls.declared.is_null()) status["declaredTLS"] = scope.cluster.tls.declared;
   if (scope.catalog) status["groups"] = Groups(scope);
   if (Json outage = OutageStatus(scope); !outage.is_null()) status["outage"] = std::move(outage);
   if (Json rescue = RescueStatus(scope); !rescue.is_null()) status["rescue"] = std::move(rescue);

@@ -57,7 +57,7 @@ TEST_F(TlsSwitchTest, SecureNamesAllThatIsMissing) {
   EXPECT_EQ(Condition("Secure"), "False ClusterTLSOff");
   EXPECT_THAT(Message("Secure"), HasSubstr("spec.tls.clients"));
   EXPECT_THAT(Message("Secure"), HasSubstr("spec.auth.disabled"));
-  PatchSpec(R"({"tls": {"cluster": null, "clients": "Required"}, "auth": null})");
+  PatchSpec(R"({"tls": {"cluster": true, "clients": "Required"}, "auth": null})");
   Round();
   EXPECT_EQ(Condition("Secure"), "False SwitchingTLS");
   Finish();
@@ -108,12 +108,39 @@ TEST_F(TlsSwitchTest, OnAndOffTakeThreeRollsEachWithANewOperatorInEveryPass) {
   Finish(/*restarts=*/true);
   ExpectStep(api::TlsStep::kRequire);
   ExpectStarts(3, 1);
-  PatchSpec(R"({"tls": null})");
+  PatchSpec(R"({"tls": {"cluster": false, "clients": "Disabled"}})");
   Finish(/*restarts=*/true);
   ExpectStep(api::TlsStep::kOff);
   ExpectStarts(6, 2);
   EXPECT_FALSE(Status().contains("tls"));
   EXPECT_FALSE(FilesOf("my-connection").contains("ca.crt"));
+}
+
+TEST_F(TlsSwitchTest, ForgottenFieldsKeepTheirValuesEvenDuringASwitch) {
+  InstallOlder();
+  PatchSpec(R"({"tls": {"cluster": true, "clients": "Required"}})");
+  Round();
+  PatchSpec(R"({"tls": null})");
+  Finish(/*restarts=*/true);
+  ExpectStep(api::TlsStep::kRequire);
+  ExpectStarts(3, 1);
+  EXPECT_EQ(Condition("Secure"), "True Protected");
+  EXPECT_THAT(Message("Secure"),
+              HasSubstr("spec.tls.cluster was removed, so its last value still applies: true"));
+}
+
+TEST_F(TlsSwitchTest, ForgottenFieldsRestartNoPodAndCauseNoFurtherWrites) {
+  Install(R"({"tls": {"cluster": false, "clients": "Required"}})");
+  PatchSpec(R"({"tls": null})");
+  Finish(/*restarts=*/true);
+  const int writes = api_.writes;
+  Round();
+  EXPECT_EQ(api_.writes, writes);
+  ExpectStarts(1, 1);
+  PatchSpec(R"({"tls": {"cluster": false, "clients": "Optional"}})");
+  Finish();
+  EXPECT_THAT(processes_["my-proxy-0"].flags, Contains("--client-tls=optional"));
+  EXPECT_THAT(Message("Secure"), Not(HasSubstr("was removed")));
 }
 
 TEST_F(TlsSwitchTest, TheOperatorMayEndAfterEveryWrite) {

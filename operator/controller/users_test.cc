@@ -13,6 +13,8 @@ using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using ::testing::Not;
 
+constexpr char kOpenDefault[] = "user default on nopass ~* &* +@all\nuser a on >hunter2 +get\n";
+
 class UsersTest : public TlsFixture {
  protected:
   UsersTest() {
@@ -113,10 +115,69 @@ TEST_F(UsersTest, TheFileWorksAsPeopleSaveIt) {
 }
 
 TEST_F(UsersTest, SecureNamesAUserWithoutAPassword) {
-  UseFile("user default on nopass ~* &* +@all\n");
+  PatchSpec(R"({"auth": {"disabled": true}})");
+  UseFile(kOpenDefault);
   Pass();
   Pass();
   EXPECT_THAT(Message("Secure"), HasSubstr("the user default has the rule nopass"));
+}
+
+TEST_F(UsersTest, TheFilesOpenDefaultIsIgnoredAndReportedOnce) {
+  UseFile(kOpenDefault);
+  Pass();
+  Restart();
+  Poll();
+  EXPECT_THAT(servers_.calls, ElementsAre("setuser a"));
+  EXPECT_EQ(Condition("Ready"), "True Healthy");
+  EXPECT_THAT(Message("Secure"), HasSubstr("default is ignored"));
+  std::vector<std::string> types;
+  for (const std::string& name : api_.NamesOf(kube::kEvent)) {
+    const Json event = Get(kube::kEvent, name);
+    if (event["reason"] == "NopassIgnored") types.push_back(kube::TextAt(event, "/type"));
+  }
+  EXPECT_THAT(types, ElementsAre("Warning"));
+  UseFile("user a on >hunter2 +get\n");
+  Poll();
+  EXPECT_THAT(Message("Secure"), Not(HasSubstr("is ignored")));
+}
+
+TEST_F(UsersTest, AnOpenDefaultRemovesNoPasswordThatTheFileOrACommandHasSet) {
+  PatchSpec(R"({"auth": {"disabled": true}})");
+  UseFile("user default on >sesame ~* +@all\n");
+  Pass();
+  const std::string rules = RulesOf("default");
+  ASSERT_THAT(rules, HasSubstr(acl::HashPassword("sesame")));
+  UseFile(kOpenDefault);
+  Poll();
+  EXPECT_EQ(RulesOf("default"), rules);
+  for (catalog::User& user : *servers_.catalog.mutable_users()) user.clear_declared_by();
+  Poll();
+  EXPECT_EQ(RulesOf("default"), rules);
+  EXPECT_THAT(Message("Secure"), HasSubstr("default is ignored"));
+}
+
+TEST_F(UsersTest, AClusterThatAlreadyRunsWithTheOpenDefaultKeepsIt) {
+  catalog::User& user = *servers_.catalog.add_users();
+  user.set_name("default");
+  user.set_rules(acl::User::Parse("on nopass ~* &* +@all")->Text());
+  user.set_declared_by("auth.usersSecretName");
+  UseFile(kOpenDefault);
+  Pass();
+  EXPECT_THAT(servers_.calls, ElementsAre("setuser a"));
+  EXPECT_THAT(Message("Secure"), HasSubstr("the user default has the rule nopass"));
+  EXPECT_THAT(Message("Secure"), Not(HasSubstr("is ignored")));
+}
+
+TEST_F(UsersTest, AKdbUserOpensTheClusterOnlyWhileItExists) {
+  UseFile(kOpenDefault);
+  Declare("default", R"({"rules": "nopass +get", "passwordSecretName": null})");
+  Pass();
+  Poll();
+  EXPECT_THAT(StateOf("default"), HasSubstr("Applied"));
+  EXPECT_THAT(RulesOf("default"), HasSubstr("nopass"));
+  Delete(kube::kUser, "default");
+  Poll();
+  EXPECT_EQ(RulesOf("default"), "");
 }
 
 TEST_F(UsersTest, NoUserIsRemovedBeforeTheObjectsAreListed) {

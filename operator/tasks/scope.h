@@ -48,6 +48,7 @@ struct Memory {
   std::string user_inputs;
   std::chrono::nanoseconds next_user_check{0};
   Outcome users;
+  bool nopass_ignored = false;  // the ACL file's line for `default` would remove a password
 
   // The last answer of the import's pod.
   kube::Json import_progress;

@@ -11,6 +11,7 @@
 
 #include "operator/tasks/declared_users.h"
 #include "operator/tasks/tasks.h"
+#include "pkg/acl/user.h"
 #include "pkg/base/status.h"
 #include "pkg/tls/certificate.h"
 
@@ -20,6 +21,32 @@ namespace {
 constexpr std::chrono::seconds kBetweenUserChecks{10};
 
 using UsersByName = std::map<std::string, catalog::User>;
+
+// Rules that cannot be parsed may have a password, so they do not count as open.
+bool AdmitsWithoutPassword(const std::string& rules) {
+  const auto user = acl::User::Parse(rules, acl::Source::kStored);
+  return user.ok() && user->enabled() && user->nopass();
+}
+
+// An ACL file that Redis has saved usually has "user default on nopass". If that line would remove
+// a password, this leaves `default` as it is and returns true. A line that is already in force
+// stays, because clients may depend on it.
+bool IgnoreOpenDefault(bool cluster_has_password, const UsersByName& present,
+                       std::vector<Declaration>* declarations) {
+  if (declarations->empty() || declarations->front().object != nullptr) return false;
+  Declaration& file = declarations->front();
+  const std::string name(acl::kDefaultUser);
+  if (!file.rules.contains(name) || !AdmitsWithoutPassword(file.rules.at(name))) return false;
+  const auto stored = present.find(name);
+  const bool closed = stored != present.end() && !AdmitsWithoutPassword(stored->second.rules());
+  if (stored != present.end() && stored->second.declared_by() == file.source) {
+    if (closed) file.rules[name] = stored->second.rules();
+    return closed;
+  }
+  if (!closed && !cluster_has_password) return false;
+  file.rules.erase(name);
+  return true;
+}
 
 // Returns the declared users that the catalog should have, and notes conflicts in `declarations`.
 UsersByName WantedUsers(const UsersByName& present, bool knows_objects,
@@ -74,6 +101,7 @@ absl::Status DeclareUsers(Scope& scope, std::vector<Declaration>* declarations) 
   KDB_ASSIGN_OR_RETURN(const metapb::UsersReply reply, scope.database.ListUsers());
   UsersByName present;
   for (const catalog::User& user : reply.users()) present[user.name()] = user;
+  scope.memory.nopass_ignored = IgnoreOpenDefault(scope.cluster.auth, present, declarations);
   const bool knows_objects = scope.store.HasListed(kube::kUser, scope.cluster.ns);
   const auto changes = ChangesOf(present, WantedUsers(present, knows_objects, declarations));
   return changes.empty() ? absl::OkStatus() : scope.database.ChangeUsers(changes);
@@ -131,8 +159,9 @@ Outcome KeepUsers(Scope& scope) {
   const bool has_declared =
       scope.catalog && std::any_of(scope.catalog->users().begin(), scope.catalog->users().end(),
                                    [](const auto& user) { return !user.declared_by().empty(); });
-  if (objects.empty() && scope.cluster.users_secret.empty() && !has_declared) return Done();
   Memory& memory = scope.memory;
+  if (scope.cluster.users_secret.empty()) memory.nopass_ignored = false;
+  if (objects.empty() && scope.cluster.users_secret.empty() && !has_declared) return Done();
   std::string inputs = std::to_string(scope.cluster.generation);
   for (const kube::Object& user : objects) {
     inputs +=
