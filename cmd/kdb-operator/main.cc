@@ -36,13 +36,14 @@ void AddSettings(config::Settings& s, Flags* f) {
         "The operator's namespace: it has the Lease, and NetworkPolicies admit the operator from "
         "it; empty: this pod's");
   s.AddDuration("lease-deadline", &f->lease_deadline,
-                "The operator ends if it cannot renew its Lease for this long; another one takes "
-                "over after 1.5 times as long",
+                "The operator exits if it cannot renew its Lease for this long; another operator "
+                "takes over after 1.5 times as long",
                 std::chrono::seconds(5), std::chrono::minutes(10));
   s.Add("admin-listen", &f->admin_listen, "host:port of metrics and probes (HTTP)",
         config::IsListenAddress);
-  s.Add("api-server", &f->server.url,
-        "URL of the Kubernetes API, such as that of `kubectl proxy`; empty: as this pod finds it");
+  s.Add(
+      "api-server", &f->server.url,
+      "URL of the Kubernetes API, such as that of `kubectl proxy`; empty: the in-cluster address");
   s.Add("token-file", &f->server.token_file, "File with the token for --api-server");
   s.Add("ca-file", &f->server.ca_file, "File with the certificate authority of --api-server");
   process::AddLogSettings(s, &f->log);
@@ -89,7 +90,7 @@ absl::Status Serve(const Flags& flags) {
   options.platform.operator_namespace = flags.lease_namespace;
   KDB_ASSIGN_OR_RETURN(options.platform.assigns_ids, api.Serves(kOpenShiftApi));
   auto start = [&] {
-    logger->info("holds the lease, and works");
+    logger->info("acquired the lease; managing clusters");
     leading.Set(1);
     return std::make_unique<controller::Operator>(options, api, open_database, clock, metrics,
                                                   logger);
@@ -98,7 +99,7 @@ absl::Status Serve(const Flags& flags) {
   controller::Lease lease(lease_api, clock, flags.lease_namespace, kProgram, Holder(),
                           std::chrono::ceil<std::chrono::seconds>(flags.lease_deadline));
   controller::Elector elector(lease, start, lost);
-  logger->info("uses the API server at {}, metrics on port {}", flags.server.url, http->port());
+  logger->info("using the API server at {}, metrics on port {}", flags.server.url, http->port());
   process::WaitForSignal(*logger);
   return absl::OkStatus();
 }
@@ -106,7 +107,7 @@ absl::Status Serve(const Flags& flags) {
 absl::Status Run(int argc, char** argv) {
   Flags flags;
   config::Settings settings(kProgram,
-                            "Makes KDBCluster resources of Kubernetes into running clusters.",
+                            "Runs an ERaftKDB cluster for each KDBCluster resource in Kubernetes.",
                             process::kVersion);
   AddSettings(settings, &flags);
   KDB_ASSIGN_OR_RETURN(auto outcome, settings.Parse(argc, argv));

@@ -69,7 +69,7 @@ Condition BackupHealthy(const tasks::Scope& scope, const tasks::Outcome& outcome
   const tasks::BackupRecord& record = scope.backups;
   if (outcome.kind == tasks::Outcome::Kind::kFail)
     return {"False", outcome.reason, outcome.message};
-  if (scope.cluster.hibernate) return {"Unknown", "Hibernated", "no backups are made or checked"};
+  if (scope.cluster.hibernate) return {"Unknown", "Hibernated", "no backups are taken or verified"};
   if (record.location.empty()) return {"False", "Creating", "the cluster is being created"};
   if (!record.blocked_job.empty()) return {"False", "JobBlocked", record.blocked_job};
   if (record.verify_failure.time_s != 0) {
@@ -86,7 +86,7 @@ Condition BackupHealthy(const tasks::Scope& scope, const tasks::Outcome& outcome
   if (!record.prune_trouble.empty()) {
     return {"True", "Recent", "old backups were not deleted: " + record.prune_trouble};
   }
-  return {"True", "Recent", "status.backup says what can be restored"};
+  return {"True", "Recent", "status.backup shows what can be restored"};
 }
 
 }  // namespace kdb::controller

@@ -108,13 +108,14 @@ std::string NoteOnOtherClasses(const Scope& scope) {
     const kube::Object claim = scope.ClaimOf(*server);
     if (claim == nullptr) continue;
     if (tasks::HasOtherClass(scope.cluster.ServersOf(server->gid), *claim)) {
-      return "; some volumes have another class than the spec: spec.moveMembers would replace them";
+      return "; some volumes have a StorageClass that differs from the spec: set spec.moveMembers "
+             "to replace them";
     }
     (server->gid == 0 ? of_meta : of_shards).insert(kube::TextAt(*claim, "/spec/storageClassName"));
   }
   if (of_meta.size() <= 1 && of_shards.size() <= 1) return "";
-  return "; the volumes have different classes: a className and spec.moveMembers would make them "
-         "equal";
+  return "; the volumes have different classes: set a className and spec.moveMembers to give all "
+         "volumes one class";
 }
 
 bool HasLeader(const Scope& scope, uint64_t gid) {
@@ -135,7 +136,7 @@ Condition AvailableWithoutMeta(const Scope& scope, const Outcome& outcome) {
   }
   if (ReadyProxies(scope) == 0) return NoProxies(scope);
   return {"Unknown", outcome.done() ? "MetaUnavailable" : outcome.reason,
-          "meta does not answer; proxies and shard groups go on without it"};
+          "meta does not answer; proxies and shard groups keep serving without meta"};
 }
 
 }  // namespace
@@ -164,11 +165,12 @@ Condition Ready(const Scope& scope, const Outcome& outcome) {
   if (outcome.kind == Outcome::Kind::kFail) return Failed(scope, outcome);
   const bool asleep = scope.cluster.hibernate && !scope.cluster.paused;
   if (asleep && outcome.done()) {
-    return {"True", "Hibernated", "no pod runs, as specified; the volumes stay"};
+    return {"True", "Hibernated",
+            "the cluster is hibernated: no pods run, and the volumes are kept"};
   }
   const Outcome wait = outcome.done() ? AwaitPods(scope) : outcome;
   if (wait.done())
-    return {"True", "Healthy", "every member and proxy works" + NoteOnOtherClasses(scope)};
+    return {"True", "Healthy", "all members and proxies are healthy" + NoteOnOtherClasses(scope)};
   // The cause comes before what follows from it.
   if (const auto cause = asleep || wait.awaited.IsExplained() ? std::nullopt : FindCause(scope)) {
     return {"False", cause->reason, cause->message, tasks::Awaited{.limit = cause->limit}};
@@ -206,8 +208,10 @@ Condition Progressing(const Scope& scope, const Outcome& outcome, const Outcome&
   }
   if (!outcome.done()) return {"True", outcome.reason, outcome.message};
   if (!scaling.done()) return {"True", scaling.reason, scaling.message};
-  if (scope.cluster.paused) return {"Unknown", "Paused", "the operator does not compare the spec"};
-  if (std::string_view(ready.status) == "True") return {"False", "Done", "all is as specified"};
+  if (scope.cluster.paused)
+    return {"Unknown", "Paused", "spec.paused is true, so the operator does not apply the spec"};
+  if (std::string_view(ready.status) == "True")
+    return {"False", "Done", "the cluster matches its spec"};
   return {"True", ready.reason, "waiting for pods"};
 }
 
@@ -216,7 +220,7 @@ std::string RestoreCaveat(const kube::Json& restored) {
   if (kube::At<bool>(restored, "/keptVolumes", false)) {
     return fmt::format(
         "nothing was restored: kept volumes have the data of an earlier restore{}, and all writes "
-        "since. To restore again, delete this KDBCluster and its claims first",
+        "since. To restore again, delete this KDBCluster and its PVCs first",
         time.empty() ? "" : " to " + time);
   }
   std::string caveat;

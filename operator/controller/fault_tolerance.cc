@@ -42,7 +42,7 @@ std::optional<Condition> CheckNodes(const tasks::Scope& scope, const Team& team)
     return Condition{"False", "SingleProxy", "spec.proxy.replicas is below 2"};
   }
   if (team.size < 2) {
-    return Condition{"False", "SingleMember", NameOfTeam(team) + " has one member only"};
+    return Condition{"False", "SingleMember", NameOfTeam(team) + " has only one member"};
   }
   if (working > team.needed) return CheckPlaces(scope, team, tasks::Domain::kNode);
   return Condition{
@@ -61,12 +61,12 @@ Condition FaultTolerant(const tasks::Scope& scope) {
     if (auto weakness = CheckNodes(scope, team)) return *weakness;
   }
   if (!tasks::HasThreeZones(scope)) {
-    return {"True", "Spread", "clients are served without any one node"};
+    return {"True", "Spread", "the cluster can lose any one node and still serve clients"};
   }
   for (const Team& team : teams) {
     if (auto weakness = CheckPlaces(scope, team, tasks::Domain::kZone)) return *weakness;
   }
-  return {"True", "Spread", "clients are served without any one node or zone"};
+  return {"True", "Spread", "the cluster can lose any one node or zone and still serve clients"};
 }
 
 }  // namespace kdb::controller

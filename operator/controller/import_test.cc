@@ -123,7 +123,7 @@ TEST_F(ImportTest, TheLagChangesEveryFiveSecondsAndIsNeverStale) {
   Report("loading", 700);
   EXPECT_EQ(Status()["import"], Json::parse(R"({"from": "redis://old:6379", "phase": "Loading",
       "pod": "my-import-p1",
-      "message": "the Job loads the snapshot", "lagBytes": 700, "lagSeconds": 3, "percent": 40})"));
+      "message": "the Job is loading the snapshot", "lagBytes": 700, "lagSeconds": 3, "percent": 40})"));
   Report("following", 800, 1);
   EXPECT_EQ(Status()["import"]["lagBytes"], 700);
   Report("following", 900, 4);
@@ -169,7 +169,7 @@ TEST_F(ImportTest, AFailureAfterClientsMayMoveStartsNothing) {
   Report("clients-may-move");
   End(false, R"({"error": "a write reached the source"})");
   Change(R"({"import": {"restart": true}})");
-  EXPECT_THAT(StatusText("/import/message"), HasSubstr("the source takes writes again"));
+  EXPECT_THAT(StatusText("/import/message"), HasSubstr("the source accepts writes again"));
   EXPECT_THAT(Arguments(kube::kJob, kJob), Not(Contains("--restart")));
 }
 
@@ -286,6 +286,17 @@ TEST_F(ImportTest, ADefaultUserThatShutsTheJobOutIsNamed) {
   RedefineDefault("off nopass");
   EXPECT_THAT(StatusText("/import/message"), HasSubstr("turn that user on"));
   EXPECT_FALSE(Has(kube::kJob, kJob));
+}
+
+TEST_F(ImportTest, RulesThatCannotBeParsedAreNotReportedAsAMissingPassword) {
+  Start(kSource);
+  RedefineDefault("on nopass");
+  servers_.catalog.mutable_users(0)->set_rules("on hunter2");
+  Rounds(3);
+  const std::string message = StatusText("/import/message");
+  EXPECT_THAT(message, HasSubstr("whose rules this operator cannot parse"));
+  EXPECT_THAT(message, ::testing::Not(HasSubstr("add the password")));
+  EXPECT_THAT(message, ::testing::Not(HasSubstr("hunter2")));
 }
 
 TEST_F(ImportTest, ThePodKeepsChangingUntilItHasTheStep) {

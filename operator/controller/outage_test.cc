@@ -113,7 +113,8 @@ TEST_F(OutageTest, ThePodsOfDeletedNodesCountAsAway) {
   }
   ServerIn("my-shard-1-0").set_role("candidate");
   Pass();
-  EXPECT_THAT(Message("Ready"), HasSubstr("my-shard-1-2 is away because node node-2 was deleted"));
+  EXPECT_THAT(Message("Ready"),
+              HasSubstr("my-shard-1-2 is unavailable because node node-2 was deleted"));
 }
 
 TEST_F(OutageTest, ATokenOfAnEarlierOutageIsIgnored) {
@@ -150,7 +151,7 @@ TEST_F(OutageTest, SoAreTokensOfOtherClustersAndGroups) {
     PatchSpec(Json{{"rescue", {{"groups", groups}, {"acceptDataLoss", token}}}}.dump());
   };
   ask(Json::array({2}), "other-g2t5");
-  ExpectIgnored("not of this cluster");
+  ExpectIgnored("does not belong to this cluster");
   ask(Json::array({1, 2}), Token("-g1t5-g2t5"));
   ExpectIgnored("group 1 has not lost its majority");
   ask(Json::array({2}), Token("-g1t5"));
@@ -215,7 +216,7 @@ TEST_F(OutageTest, NewMetaPodsThatFitOnNoNodeAreNotToBeDeletedAgain) {
   unschedulable_ = {"my-meta"};
   EmptyMeta();
   EXPECT_THAT(Message("Ready"),
-              AllOf(HasSubstr("my-meta-0 fits on no node"), Not(HasSubstr("pvc"))));
+              AllOf(HasSubstr("my-meta-0 cannot be scheduled"), Not(HasSubstr("pvc"))));
 }
 
 TEST_F(OutageTest, MetasLastVolumeStaysIfNoKvServerHasTheCatalog) {

@@ -149,8 +149,8 @@ void Reconciler::AskOtherOperator(const api::Cluster& cluster, const Json& recor
                                  .PatchStatus(kube::kCluster, cluster.ns, cluster.name,
                                               {{"status", {{"operator", record}}}})
                                  .status();
-  env_.logger->warn("{}/{}: left to the operator in the namespace {}{}", cluster.ns, cluster.name,
-                    kube::TextAt(record, "/namespace"),
+  env_.logger->warn("{}/{}: skipped: managed by the operator in the namespace {}{}", cluster.ns,
+                    cluster.name, kube::TextAt(record, "/namespace"),
                     asked.ok() ? "" : "; cannot write the status: " + std::string(asked.message()));
 }
 

@@ -118,12 +118,12 @@ TEST_F(ReplacementTest, SoAreTwoDeletedClaimsWhosePodsAreGone) {
     Delete(kube::kVolumeClaim, "data-" + pod);
     Delete(kube::kPod, pod);
   }
-  ExpectNoMajority("the claim data-my-shard-1-1 was deleted");
+  ExpectNoMajority("the PVC data-my-shard-1-1 was deleted");
   for (const char* claim : {"data-my-shard-1-0", "data-my-shard-1-1"}) {
     Patch(kube::kVolumeClaim, claim, {{"metadata", {{"finalizers", Json::array()}}}});
     ASSERT_FALSE(Has(kube::kVolumeClaim, claim));
   }
-  ExpectNoMajority("the claim data-my-shard-1-1 was deleted");
+  ExpectNoMajority("the PVC data-my-shard-1-1 was deleted");
   RunPods();
   ExpectNoMajority("the volume data-my-shard-1-1 is empty");
 }
@@ -165,8 +165,8 @@ TEST_F(ReplacementTest, AMajorityThatANodeCanBringBackIsNotGivenUp) {
   Start();
   LoseVolume(AddressOf("my-shard-1-0"));
   LoseNode("node-1");
-  ExpectNoMajority("my-shard-1-1 is away because node node-1 is not ready");
-  EXPECT_THAT(Message("Ready"), HasSubstr("Bring the members that are away back"));
+  ExpectNoMajority("my-shard-1-1 is unavailable because node node-1 is not ready");
+  EXPECT_THAT(Message("Ready"), HasSubstr("Bring the unavailable members back"));
   EXPECT_THAT(Message("Ready"), Not(HasSubstr("Waiting does not help")));
   ServerIn("my-shard-1-2").set_role("leader");
   Pass();
@@ -227,13 +227,21 @@ TEST_F(ReplacementTest, TheWarningOfADeletedClaimOutlastsItsNode) {
   LoseVolume(AddressOf("my-shard-1-0"));
   LoseNode("node-1");
   Pass();
-  EXPECT_THAT(Message("Ready"), Not(HasSubstr("goes with the pod")));
+  EXPECT_THAT(Message("Ready"), Not(HasSubstr("also deletes its volume")));
   Patch(kube::kVolumeClaim, "data-my-shard-1-1",
         {{"metadata", {{"finalizers", {"kubernetes.io/pvc-protection"}}}}});
   Delete(kube::kVolumeClaim, "data-my-shard-1-1");
-  ExpectNoMajority("goes with the pod my-shard-1-1:");
+  ExpectNoMajority("my-shard-1-1 also deletes its volume");
   ASSERT_TRUE(api_.Delete(kube::kNode, "", "node-1", {}).ok());
-  ExpectNoMajority("goes with the pod my-shard-1-1:");
+  ExpectNoMajority("my-shard-1-1 also deletes its volume");
+}
+
+TEST_F(ReplacementTest, AClaimThatCannotBeReadIsReportedWithTheError) {
+  Start();
+  LoseVolume(AddressOf("my-shard-1-0"));
+  LoseNode("node-1");
+  api_.get_errors["data-my-shard-1-1"] = absl::UnavailableError("etcd timed out");
+  ExpectNoMajority("Cannot read the PVC of my-shard-1-1 (etcd timed out)");
 }
 
 TEST_F(ReplacementTest, ARollSparesAPodWhoseClaimWasDeletedAMomentAgo) {
@@ -246,7 +254,7 @@ TEST_F(ReplacementTest, ARollSparesAPodWhoseClaimWasDeletedAMomentAgo) {
   Delete(kube::kVolumeClaim, "data-my-shard-1-0");
   reconciler_->Run({"shop", "my"});
   EXPECT_THAT(api_.deletions, IsEmpty());
-  EXPECT_THAT(Message("Progressing"), HasSubstr("stays, because its claim is being deleted"));
+  EXPECT_THAT(Message("Progressing"), HasSubstr("not restarted, because its PVC is being deleted"));
 }
 
 TEST_F(ReplacementTest, AQuarantinedMemberIsReplacedAtOnce) {

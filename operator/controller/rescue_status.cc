@@ -70,7 +70,7 @@ std::string RescueSummary(const kube::Json& rescue) {
     claims.push_back(kube::TextAt(claim, ""));
   }
   if (claims.empty()) return text;
-  return fmt::format("{}These claims are kept until you delete them: {}", text,
+  return fmt::format("{}These PVCs are kept until you delete them: {}", text,
                      fmt::join(claims, ", "));
 }
 

@@ -51,14 +51,14 @@ TEST_F(RescueTest, AddsAGroupRunsTheJobAndShowsItsProgress) {
   StartJobPod(kJob);
   JoinTarget(3);
   Pass();
-  EXPECT_EQ(Message("Ready"), "the Job my-rescue checks the servers");
+  EXPECT_EQ(Message("Ready"), "the Job my-rescue is checking the servers");
   Abandon(2, 3);
   Pass();
-  EXPECT_EQ(Message("Ready"), "the Job my-rescue replays the best copies");
+  EXPECT_EQ(Message("Ready"), "the Job my-rescue is replaying the best copies");
   EXPECT_EQ(StatusText("/groups/2/state"), "Abandoned");
   PlanFill();
   PassAfter(std::chrono::hours(2));
-  EXPECT_EQ(Message("Ready"), "the Job my-rescue fills the new groups: 512 slots left");
+  EXPECT_EQ(Message("Ready"), "the Job my-rescue is filling the new groups: 512 slots left");
   EXPECT_EQ(Status()["rescue"]["slotsLeft"], 512);
   EXPECT_EQ(Condition("Stalled"), "False NoFailure");
   EXPECT_EQ(JobUid(), job);
@@ -79,7 +79,7 @@ TEST_F(RescueTest, AfterwardsTheReportAndTheOldClaimsAreLeft) {
   EXPECT_EQ(StatusText("/rescue/wholeUntil"), "2027-01-15T07:59:59.000Z");
   EXPECT_EQ(StatusText("/rescue/keptClaims/2"), "data-my-shard-2-2");
   EXPECT_THAT(StatusText("/rescue/report"), HasSubstr("512-1023"));
-  EXPECT_THAT(StatusText("/rescue/ignored"), HasSubstr("the rescue of group 2 has ended"));
+  EXPECT_THAT(StatusText("/rescue/ignored"), HasSubstr("recovery of group 2 has ended"));
   EXPECT_THAT(EventText("Rescued"), AllOf(HasSubstr("512-1023"), HasSubstr("data-my-shard-2-2")));
   EXPECT_THAT(Events(), ElementsAre("Warning NoMajority", "Normal Rescuing", "Normal Healthy",
                                     "Warning Rescued"));
@@ -87,7 +87,7 @@ TEST_F(RescueTest, AfterwardsTheReportAndTheOldClaimsAreLeft) {
   for (int i = 0; i < 3; ++i) Delete(kube::kVolumeClaim, fmt::format("data-my-shard-2-{}", i));
   PatchSpec(R"({"rescue": null})");
   Pass();
-  EXPECT_EQ(Message("Ready"), "every member and proxy works");
+  EXPECT_EQ(Message("Ready"), "all members and proxies are healthy");
   EXPECT_FALSE(Status()["rescue"].contains("keptClaims"));
 }
 
@@ -168,7 +168,7 @@ TEST_F(RescueTest, ANewGroupThatFitsOnNoNodeIsReportedAndGetsACorrectedTemplate)
   Rounds(3);
   PassAfter(std::chrono::minutes(2));
   EXPECT_EQ(Condition("Stalled"), "True Unschedulable");
-  EXPECT_THAT(Message("Ready"), HasSubstr("my-shard-3-0 fits on no node"));
+  EXPECT_THAT(Message("Ready"), HasSubstr("my-shard-3-0 cannot be scheduled"));
   unschedulable_.clear();
   PatchSpec(kNewSettings);
   Rounds(4);

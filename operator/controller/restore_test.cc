@@ -102,7 +102,7 @@ TEST_F(RestoreTest, TheOperatorWaitsForTheJobAndThenRecordsTheCluster) {
   EXPECT_EQ(Variable(kube::kJob, kJob, "KDB_CLUSTER"), "old");
   StartJobPod(kJob);
   Rounds(2);
-  EXPECT_EQ(Message("Ready"), "the Job my-restore founds the cluster");
+  EXPECT_EQ(Message("Ready"), "the Job my-restore is bootstrapping the cluster");
   FoundAndJoin();
   servers_.SetUsage(1, 600 << 20, 1 << 30);
   Rounds(2);
@@ -261,7 +261,7 @@ TEST_F(RestoreTest, TheSameRestoreOnKeptVolumesSaysThatItUsedThem) {
   Begin();
   Complete();
   const std::string time = StatusText("/restored/time");
-  EXPECT_EQ(Message("Ready"), "every member and proxy works");
+  EXPECT_EQ(Message("Ready"), "all members and proxies are healthy");
   Reinstall();
   EXPECT_EQ(Condition("Ready"), "True Healthy");
   EXPECT_THAT(Message("Ready"), HasSubstr("nothing was restored"));
@@ -294,7 +294,7 @@ TEST_F(RestoreTest, TheStatusKeepsTheRequestAfterItHasLeftTheSpec) {
   EXPECT_EQ(StatusText("/restored/store"), "s3://b/p");
   PatchSpec(RestoreSpec());
   Rounds(2);
-  EXPECT_EQ(Message("Ready"), "every member and proxy works");
+  EXPECT_EQ(Message("Ready"), "all members and proxies are healthy");
 }
 
 TEST_F(RestoreTest, AClusterThatAnOlderOperatorRestoredGoesOn) {
@@ -418,7 +418,7 @@ TEST_F(RestoreTest, ARefusalFirstSaysHowToKeepTheData) {
   Rounds(4);
   ExpectRefusal();
   const std::string message = Message("Ready");
-  EXPECT_LT(message.find("again without spec.restore"), message.find("and these claims"));
+  EXPECT_LT(message.find("again without spec.restore"), message.find("and these PVCs"));
 }
 
 TEST_F(RestoreTest, AClusterThatIsInstalledHibernatingIsNotReady) {

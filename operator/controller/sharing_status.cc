@@ -38,7 +38,7 @@ Condition ConditionOfBalancer(const metapb::BalanceStatus& balancer) {
     case metapb::BalanceStatus::PAUSED:
       return {"Unknown", "BalancePaused", balancer.text()};
     default:
-      return {"Unknown", "SettingBalance", "balancing starts"};
+      return {"Unknown", "SettingBalance", "turning the balancer on"};
   }
 }
 

@@ -180,7 +180,7 @@ TEST_F(SharingTest, BalancingPausesFromTheFirstPassOfARollToItsEnd) {
   servers_.sharing.pause_reason.clear();
   PatchSpec(kNewSettings);
   Pass();
-  EXPECT_EQ(servers_.sharing.pause_reason, "pods restart");
+  EXPECT_EQ(servers_.sharing.pause_reason, "pods are restarting");
   Converge();
   servers_.sharing.pause_reason.clear();
   Rounds(1);
@@ -195,7 +195,7 @@ TEST_F(SharingTest, BalancingPausesInAnOutageAndItsRescue) {
   JoinTarget(3);
   Abandon(2, 3);
   Pass();
-  EXPECT_EQ(servers_.sharing.pause_reason, "a rescue is under way");
+  EXPECT_EQ(servers_.sharing.pause_reason, "a quorum-loss recovery is under way");
 }
 
 TEST_F(SharingTest, NothingIsSetDuringARestore) {

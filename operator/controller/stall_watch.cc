@@ -137,7 +137,7 @@ Condition StallWatch::Check(const Scope& scope, const Condition& ready, const Co
         Judge(scope, AsWait(rotation), rotation_)}) {
     if (stalled) return *stalled;
   }
-  return {"False", "NoFailure", "the operator needs no help"};
+  return {"False", "NoFailure", "no action is needed"};
 }
 
 }  // namespace kdb::controller

@@ -47,7 +47,8 @@ TEST_F(StallWatchTest, AClusterThatStopsServingStallsWithinTwoMinutesAndNamesThe
   PassAfter(minutes(1));
   EXPECT_EQ(Condition("Stalled"), "False NoFailure");
   PassAfter(minutes(1));
-  EXPECT_NE(Message("Stalled").find("pod my-shard-1-2 runs, but does not work"), std::string::npos);
+  EXPECT_NE(Message("Stalled").find("pod my-shard-1-2 is running, but is not healthy"),
+            std::string::npos);
 }
 
 TEST_F(StallWatchTest, TheReplayOfALogHasALongerLimit) {

@@ -24,6 +24,7 @@ class FakeApi final : public Api {
   absl::StatusOr<Json> Get(const Kind& kind, const std::string& ns,
                            const std::string& name) override {
     ++reads;
+    if (get_errors.contains(name)) return get_errors.at(name);
     auto it = objects_.find({kind, ns, name});
     if (it == objects_.end()) return NotFound(kind, name);
     return it->second;
@@ -164,6 +165,7 @@ class FakeApi final : public Api {
     return names;
   }
 
+  std::map<std::string, absl::Status> get_errors;  // by object name
   int reads = 0;
   int writes = 0;                      // that changed something
   std::vector<std::string> deletions;  // such as "pods/my-meta-0 evict"

@@ -107,7 +107,7 @@ absl::StatusOr<InCluster> FindCluster() {
   std::string ns = ReadText(std::string(kAccount) + "namespace");
   if (host == nullptr || port == nullptr || ns.empty()) {
     return absl::FailedPreconditionError(
-        "this is no pod with a service account: name an API server with --api-server");
+        "not running in a pod with a service account: name an API server with --api-server");
   }
   const std::string name = host;
   const bool ipv6 = name.find(':') != name.npos;

@@ -161,7 +161,7 @@ TEST_F(HinderedChangesTest, ATrialWhoseVolumeCannotBeMountedIsTakenBack) {
   Change(kRollback);
   // The volume is bound, so the operator leaves its deletion to a person.
   EXPECT_EQ(Settle(), "PodNotStarted");
-  ASSERT_THAT(message_, HasSubstr("delete the claim data-my-shard-1-1"));
+  ASSERT_THAT(message_, HasSubstr("delete the PVC data-my-shard-1-1"));
   world_.Delete(kube::kVolumeClaim, "data-my-shard-1-1");
   EXPECT_EQ(Settle(), "Healthy");
   EXPECT_THAT(OfClaims(kClassField), Each("local"));
@@ -177,7 +177,7 @@ TEST_F(HinderedChangesTest, ANewGroupWhoseVolumesCannotBeMountedHasAWayOut) {
   for (int ordinal = 0; ordinal < 3; ++ordinal) {
     const std::string claim = fmt::format("data-my-shard-3-{}", ordinal);
     EXPECT_EQ(Settle(), "PodNotStarted");
-    ASSERT_THAT(message_, HasSubstr("delete the claim " + claim));
+    ASSERT_THAT(message_, HasSubstr("delete the PVC " + claim));
     world_.Delete(kube::kVolumeClaim, claim);
   }
   EXPECT_EQ(Settle(), "Healthy");

@@ -53,7 +53,7 @@ TEST_F(SecondEventTest, ARescueWaitsForTheCopyThatWasAccepted) {
   world_.SetNodeReady(node, false);
   ASSERT_EQ(person_->Act(offer), absl::OkStatus());
   EXPECT_EQ(Settle(), "CopyAway");
-  EXPECT_THAT(message_, HasSubstr("A newer copy may be with my-shard-1-2"));
+  EXPECT_THAT(message_, HasSubstr("A newer copy may be on my-shard-1-2"));
   EXPECT_FALSE(world_.servers.catalog.has_rescue());
   world_.SetNodeReady(node, true);
   EXPECT_EQ(Settle(), "Healthy");
@@ -269,7 +269,7 @@ TEST_F(SecondEventTest, ARescueThatWaitsForANodeTriesNoNewClass) {
   Ticks(80);
   EXPECT_THAT(OfClaims("/spec/storageClassName"), Each("local"));
   EXPECT_EQ(Settle(), "Unschedulable");
-  EXPECT_THAT(message_, HasSubstr("without spec.moveMembers"));
+  EXPECT_THAT(message_, HasSubstr("Without spec.moveMembers"));
   Change(R"({"moveMembers": null})");
   Ticks(20);
   world_.full_nodes.clear();

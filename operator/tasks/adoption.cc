@@ -38,9 +38,10 @@ Outcome AdoptClaims(Scope& scope) {
         scope.api.Patch(kube::kVolumeClaim, cluster.ns, name, patch).status();
     if (absl::IsNotFound(status)) continue;
     if (!status.ok()) return ApiError(status);
-    KeepWorse(Wait("AdoptingClaims", fmt::format("the claim {} gets the operator's labels", name),
-                   {kube::kVolumeClaim, name}),
-              &worst);
+    KeepWorse(
+        Wait("AdoptingClaims", fmt::format("adding the operator's labels to the PVC {}", name),
+             {kube::kVolumeClaim, name}),
+        &worst);
   }
   return worst;
 }

@@ -158,7 +158,7 @@ RequestState AdvanceRequest(Scope& scope, const kube::Json& request) {
   if (const kube::Object job = scope.store.Get(kube::kJob, cluster.ns, name)) {
     return StateOfRequest(scope, *job);
   }
-  if (cluster.hibernate) return {"Pending", "the cluster hibernates"};
+  if (cluster.hibernate) return {"Pending", "the cluster is hibernated"};
   if (!HasData(scope)) return {"Pending", "the cluster is being created"};
   Outcome outcome = CheckBackupInputs(scope, *cluster.backup);
   if (outcome.done() && !CanBeBackedUp(scope)) {

@@ -35,11 +35,10 @@ Outcome Record(Scope& scope, const std::string& id) {
 }
 
 Outcome Foreign(const Server& server, const std::string& cluster_id) {
-  return Fail(
-      "ForeignVolumes",
-      fmt::format("the volume of {0} belongs to cluster {1}, not to {2}; if its data is not "
-                  "needed, delete the claim data-{0} and the pod",
-                  server.pod, server.status->cluster_id(), cluster_id));
+  return Fail("ForeignVolumes",
+              fmt::format("the volume of {0} belongs to cluster {1}, not to {2}; if its data is "
+                          "not needed, delete the PVC data-{0} and the pod",
+                          server.pod, server.status->cluster_id(), cluster_id));
 }
 
 // Afterwards the meta servers have the recorded id again, and Bootstrap is done.
@@ -60,10 +59,10 @@ Outcome WithoutMeta(const Scope& scope, const Server& server) {
   const std::string& id = server.status->cluster_id();
   return Fail(
       "ForeignVolumes",
-      fmt::format("the volume of {0} belongs to cluster {1}, whose meta volumes are missing. "
-                  "To serve its data, run `{2}`. If that is not needed, delete the claim "
-                  "data-{0} and the pod",
-                  server.pod, id, RecoverCommand(scope, id)));
+      fmt::format(
+          "the volume of {0} belongs to cluster {1}, whose meta volumes are missing. To serve its "
+          "data, run `{2}`. If that is not needed, delete the PVC data-{0} and the pod",
+          server.pod, id, RecoverCommand(scope, id)));
 }
 
 std::string RecoverAdvice(const Scope& scope) {
@@ -71,13 +70,14 @@ std::string RecoverAdvice(const Scope& scope) {
   const Gids lost = scope.outage.Shards();
   if (lost.empty()) {
     return fmt::format(
-        "The shard groups' volumes are still there. If meta's are gone for good, run `{}`",
+        "The shard groups' volumes are still there. If meta's volumes are permanently lost, run "
+        "`{}`",
         RecoverCommand(scope, scope.cluster_id));
   }
   return fmt::format(
-      "Also, {}. If the missing volumes are gone for good, run `{}`. That abandons {} for good, "
-      "and "
-      "the reason NoMajority then has the patch for the rescue",
+      "Also, {}. If the missing volumes are permanently lost, run `{}`. That command permanently "
+      "abandons {}. The condition Ready (reason NoMajority) then shows the patch that starts the "
+      "quorum-loss recovery",
       DescribeLostShards(scope), RecoverCommand(scope, scope.cluster_id), GroupsText(lost));
 }
 
@@ -86,10 +86,9 @@ Outcome MetaLost(const Scope& scope) {
       fmt::format("all volumes of {} are empty, but the ConfigMap {} says that this is cluster {}",
                   resources::ServersName(scope.cluster, 0), resources::IdentityName(scope.cluster),
                   scope.cluster_id);
-  return Fail("MetaLost",
-              fmt::format("{}. {}{}. To start over with an empty database, delete this KDBCluster "
-                          "and all its claims, and create it again",
-                          lost, WarnOfDeletedClaims(scope), RecoverAdvice(scope)));
+  return Fail("MetaLost", fmt::format("{}. {}{}. To start over with an empty database, delete this "
+                                      "KDBCluster and all its PVCs, and create it again",
+                                      lost, WarnOfDeletedClaims(scope), RecoverAdvice(scope)));
 }
 
 // A new KDBCluster that finds the identity of an earlier one, but none of its volumes, starts over.
@@ -122,7 +121,7 @@ Outcome CheckOtherClaims(const Scope& scope) {
   for (const kube::Object& claim : scope.ObjectsOf(kube::kVolumeClaim, gids)) {
     if (kube::TextAt(*claim, "/status/phase") != "Bound") continue;
     return Fail("ForeignVolumes",
-                fmt::format("the claim {} is from an earlier cluster, whose meta volumes are "
+                fmt::format("the PVC {} is from an earlier cluster, whose meta volumes are "
                             "missing; if its data is not needed, delete it",
                             kube::NameOf(*claim)));
   }

@@ -57,14 +57,15 @@ bool IsBeingCreated(const kube::Json& pod) {
 std::string DescribePod(const Scope& scope, const kube::Json& pod) {
   const std::string name = kube::NameOf(pod);
   if (const auto absence = AbsenceOfNode(scope, pod)) {
-    return fmt::format("pod {} is away, because {}", name, absence->what);
+    return fmt::format("pod {} is unavailable, because {}", name, absence->what);
   }
   if (const auto problem = DiagnosePod(scope, pod)) {
     return problem->message + AdviceForHeldPod(scope, pod);
   }
-  const char* state = kube::IsDeleting(pod)                             ? "has not stopped"
-                      : kube::TextAt(pod, "/status/phase") == "Pending" ? "has not started"
-                                                                        : "runs, but does not work";
+  const char* state = kube::IsDeleting(pod) ? "has not stopped"
+                      : kube::TextAt(pod, "/status/phase") == "Pending"
+                          ? "has not started"
+                          : "is running, but is not healthy";
   const std::string warning = NewestWarning(scope, pod);
   return fmt::format("pod {} {}{}", name, state, warning.empty() ? "" : ": " + warning);
 }
@@ -94,7 +95,7 @@ void DescribeHeldClaims(const Scope& scope, std::vector<std::string>* causes) {
   for (const Server& server : scope.servers) {
     const kube::Object claim = scope.ClaimOf(server);
     if (claim == nullptr || !kube::IsDeleting(*claim) || scope.PodOf(server) != nullptr) continue;
-    causes->push_back(fmt::format("the deleted claim {} waits for its finalizers {}",
+    causes->push_back(fmt::format("the deleted PVC {} waits for its finalizers {}",
                                   kube::NameOf(*claim),
                                   kube::PartAt(*claim, "/metadata/finalizers").dump()));
   }
@@ -119,7 +120,7 @@ std::string AdviceForHeldPod(const Scope& scope, const kube::Json& pod) {
   if (server == scope.servers.end() || !RunsOldTemplate(scope, server->gid, pod)) return "";
   // After an error, the next pass asks again.
   if (!ClaimIsBeingDeleted(scope, *server).value_or(false)) return "";
-  return ". Its claim is being deleted, so correct the pod itself, or delete it and lose its data";
+  return ". Its PVC is being deleted, so correct the pod itself, or delete it and lose its data";
 }
 
 std::string Diagnose(const Scope& scope, const Awaited& awaited) {

@@ -60,13 +60,14 @@ Outcome DeleteData(Scope& scope) {
   const api::Cluster& cluster = scope.cluster;
   if (absl::Status s = DeleteAll(scope, kube::kStatefulSet); !s.ok()) return Retry("Deleting", s);
   const auto sets = scope.store.Of(kube::kStatefulSet, cluster.ns, cluster.name);
-  if (!sets.empty()) return Wait("Deleting", "waiting for the StatefulSets to go", OnServers());
+  if (!sets.empty())
+    return Wait("Deleting", "waiting for the StatefulSets to be deleted", OnServers());
   for (const kube::Kind& kind : {kube::kVolumeClaim, kube::kSecret, kube::kConfigMap}) {
     if (absl::Status s = DeleteAll(scope, kind); !s.ok()) return Retry("Deleting", s);
   }
   const size_t volumes = DoomedObjects(scope, kube::kVolumeClaim).size();
   if (volumes == 0) return Done();
-  return Wait("Deleting", fmt::format("waiting for {} volumes to go", volumes),
+  return Wait("Deleting", fmt::format("waiting for {} volumes to be deleted", volumes),
               OnServers(std::to_string(volumes)));
 }
 
@@ -89,7 +90,8 @@ Outcome KeepFinalizer(Scope& scope) {
     return status.ok() || absl::IsAborted(status) ? Done() : ApiError(status);
   }
   if (ours == finalizers.end())
-    return Wait("Deleting", "others still have finalizers on it", OnServers());
+    return Wait("Deleting", "waiting for other controllers to remove their finalizers",
+                OnServers());
   if (cluster.delete_data) {
     const absl::StatusOr<bool> orphaning = IsOrphaning(scope);
     if (!orphaning.ok()) return Retry("Deleting", orphaning.status());
@@ -98,7 +100,7 @@ Outcome KeepFinalizer(Scope& scope) {
   finalizers.erase(ours);
   absl::Status status = SetFinalizers(scope, finalizers);
   if (!status.ok() && !absl::IsNotFound(status)) return Retry("Deleting", status);
-  return Wait("Deleting", "Kubernetes deletes what belongs to it", OnServers());
+  return Wait("Deleting", "Kubernetes is deleting the cluster's objects", OnServers());
 }
 
 }  // namespace kdb::tasks

@@ -51,7 +51,7 @@ Outcome CheckVolumes(const Scope& scope, uint64_t gid) {
     if (id.empty() || id == scope.cluster_id) continue;
     return Fail("ForeignVolumes",
                 fmt::format("the volume of {} belongs to cluster {}, not to {}; if its data is not "
-                            "needed, delete the claim data-{} and the pod",
+                            "needed, delete the PVC data-{} and the pod",
                             server->pod, id, scope.cluster_id, server->pod));
   }
   return Done();
@@ -76,7 +76,7 @@ Outcome AssignSlots(Scope& scope) {
   for (const auto& [gid, slots] : FirstShares(scope)) {
     if (absl::Status s = scope.database.Move(gid, slots); !s.ok()) return Retry("Creating", s);
   }
-  return Wait("Creating", "the shard groups take their slots", OnServers());
+  return Wait("Creating", "assigning slots to the shard groups", OnServers());
 }
 
 }  // namespace kdb::tasks

@@ -30,8 +30,8 @@ Outcome CheckClaimStays(const Scope& scope, const Server& server) {
   if (!deleted.ok()) return ApiError(deleted.status());
   if (!*deleted) return Done();
   return Fail("ClaimDeleted",
-              fmt::format("the claim of {} is being deleted, and its data would go with the pod: "
-                          "set spec.hibernate back until the member is replaced",
+              fmt::format("the PVC of {} is being deleted, so stopping the pod would delete its "
+                          "data: set spec.hibernate to false until the member is replaced",
                           server.pod));
 }
 
@@ -44,11 +44,12 @@ Outcome MayStopServers(const Scope& scope) {
     if (Outcome outcome = CheckClaimStays(scope, server); !outcome.done()) return outcome;
   }
   if (const kube::Object proxy = ServingProxy(scope)) {
-    return Wait("Hibernating", "the proxies stop", OnPod(kube::NameOf(*proxy)));
+    return Wait("Hibernating", "stopping the proxies", OnPod(kube::NameOf(*proxy)));
   }
   // It ends within its grace period, also if the store does not answer.
   if (const auto archive = AnyThatRuns(scope, BackupObjects(scope, kube::kPod, "archive"))) {
-    return Wait("Hibernating", "the archive takes the last writes", OnPod(kube::NameOf(*archive)));
+    return Wait("Hibernating", "waiting for the archiver to upload the last writes",
+                OnPod(kube::NameOf(*archive)));
   }
   return Done();
 }
@@ -61,7 +62,7 @@ Outcome Hibernate(Scope& scope) {
     const std::string name = kube::NameOf(*pod);
     const std::optional<Absence> absence = AbsenceOfNode(scope, *pod);
     if (!absence || !cluster.replacement_delay)
-      return Wait("Hibernating", name + " stops", OnPod(name));
+      return Wait("Hibernating", name + " is stopping", OnPod(name));
     const int64_t due_millis = absence->since_millis + cluster.replacement_delay->count();
     return Wait("Hibernating",
                 fmt::format("{}; unless that changes, the pod {} is deleted after "

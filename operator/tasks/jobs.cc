@@ -117,7 +117,7 @@ std::string ErrorOfPod(const kube::Json& pod) {
     if (text.empty()) continue;
     return WithFieldNames(Shortened(text), kube::LabelOf(pod, resources::kVerbLabel));
   }
-  return fmt::format("it ended with code {}", kube::At<int>(end, "/exitCode", -1));
+  return fmt::format("it exited with code {}", kube::At<int>(end, "/exitCode", -1));
 }
 
 // Returns a container that runs on after kdb-backup has ended, such as a service mesh's proxy.
@@ -168,7 +168,8 @@ JobState StateOfPods(const Scope& scope, const std::vector<kube::Object>& pods) 
       continue;
     }
     if (const auto absence = HasEnded(*pod) ? std::nullopt : AbsenceOfNode(scope, *pod)) {
-      state.trouble = fmt::format("pod {} is away, because {}", kube::NameOf(*pod), absence->what);
+      state.trouble =
+          fmt::format("pod {} is unavailable, because {}", kube::NameOf(*pod), absence->what);
       continue;
     }
     if (phase == "Succeeded") state.report = ReportIn(EndOfContainer(*pod));
@@ -280,7 +281,7 @@ Outcome CheckStore(Scope& scope, const api::BackupStore& store, const std::strin
   const absl::Status status =
       scope.api.Get(kube::kVolumeClaim, scope.cluster.ns, store.claim).status();
   if (!absl::IsNotFound(status)) return status.ok() ? Done() : ApiError(status);
-  return Fail("ClaimMissing", fmt::format("{}: there is no claim {}", field, store.claim));
+  return Fail("ClaimMissing", fmt::format("{}: there is no PVC {}", field, store.claim));
 }
 
 int64_t SecondsAt(const kube::Json& object, const char* pointer) {

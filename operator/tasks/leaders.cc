@@ -69,7 +69,7 @@ Outcome BalanceLeaders(Scope& scope) {
   if (!status.ok()) return Retry("BalancingLeaders", status);
   return Wait(
       "BalancingLeaders",
-      fmt::format("{} on node {} takes over as leader", target->pod, NodeOf(scope, *target)),
+      fmt::format("{} on node {} is taking over as leader", target->pod, NodeOf(scope, *target)),
       OnPod(target->pod));
 }
 

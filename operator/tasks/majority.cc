@@ -49,7 +49,7 @@ std::string WhyGone(const Scope& scope, const catalog::Group& group, const catal
   const kube::Object object = scope.ClaimOf(server);
   const bool deleted =
       object != nullptr && kube::IsDeleting(*object) && (pod == nullptr || kube::IsDeleting(*pod));
-  return deleted ? fmt::format("the claim {} was deleted", claim) : "";
+  return deleted ? fmt::format("the PVC {} was deleted", claim) : "";
 }
 
 absl::StatusOr<std::optional<Absence>> WhyAway(const Scope& scope, const Server& server) {
@@ -65,7 +65,7 @@ absl::StatusOr<std::optional<Absence>> WhyAway(const Scope& scope, const Server&
   std::optional<Absence> absence = AbsenceOfNode(scope, *pod);
   if (absence || claim == nullptr) return absence;
   if (kube::IsDeleting(*claim) && ProblemOf(*pod)) {
-    return Absence{"its pod cannot start, and a new pod would lose the deleted claim",
+    return Absence{"its pod cannot start, and a new pod would lose the deleted PVC",
                    scope.wall_millis};
   }
   return AbsenceOfVolume(scope, *pod, *claim);
@@ -86,7 +86,8 @@ absl::StatusOr<Census> CountVoters(const Scope& scope, const catalog::Group& gro
     KDB_ASSIGN_OR_RETURN(const std::optional<Absence> absence, WhyAway(scope, *server));
     if (!absence) continue;
     ++census.away;
-    census.causes.push_back(fmt::format("{} is away because {}", server->pod, absence->what));
+    census.causes.push_back(
+        fmt::format("{} is unavailable because {}", server->pod, absence->what));
   }
   return census;
 }

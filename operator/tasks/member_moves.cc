@@ -14,10 +14,10 @@ Outcome AwaitCalm(const Scope& scope) {
   };
   if (!scope.moves) return wait("meta's leader has answered", OnServers());
   if (!scope.outage.groups.empty() || scope.catalog->has_rescue()) {
-    return wait("the rescue", OnServers());
+    return wait("the quorum-loss recovery", OnServers());
   }
   if (!scope.catalog->moves().empty() || scope.catalog->plan_due() || scope.roster.founding) {
-    return wait("the slots", OnServers(ProgressOfSlots(scope)));
+    return wait("the slot migrations", OnServers(ProgressOfSlots(scope)));
   }
   const auto outdated = OutdatedPod(scope, scope.VitalGroups());
   return outdated ? wait("the restart of " + *outdated, OnPod(*outdated)) : Done();
@@ -35,7 +35,9 @@ Outcome AwaitWholeGroup(const Scope& scope, uint64_t gid) {
       static_cast<int>(servers.size()) == replicas) {
     return Done();
   }
-  return Wait("MovingMembers", "the next member moves when its group has its size", OnServers());
+  return Wait("MovingMembers",
+              "the next member moves when its group has the specified number of members",
+              OnServers());
 }
 
 Outcome HandOver(Scope& scope, const Server& server) {
@@ -44,7 +46,7 @@ Outcome HandOver(Scope& scope, const Server& server) {
       scope.database.Cordon(server.gid, server.status->member_id(), kCordon);
   if (!status.ok()) return Retry("MovingMembers", status);
   return Wait("MovingMembers",
-              fmt::format("{} hands its leadership over before it moves", server.pod),
+              fmt::format("{} is transferring leadership before it moves", server.pod),
               OnPod(server.pod));
 }
 

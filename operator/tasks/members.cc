@@ -21,9 +21,8 @@ bool IsSurplus(const Scope& scope, const Server& server) {
 Outcome AddMissing(Scope& scope, const catalog::Group& group) {
   for (const Server* server : scope.Group(group.gid())) {
     if (scope.IsMember(*server) || IsSurplus(scope, *server)) continue;
-    Outcome wait =
-        Wait("ChangingMembers", fmt::format("{} becomes a member of its group", server->pod),
-             OnPod(server->pod));
+    Outcome wait = Wait("ChangingMembers", fmt::format("{} is joining its group", server->pod),
+                        OnPod(server->pod));
     // A server with an id has been added, or RepairMembers gives it an empty volume.
     if (!server->status || server->status->cluster_id() == scope.cluster_id) return wait;
     absl::Status status = scope.database.Add(group.gid(), server->address);
@@ -56,7 +55,7 @@ Outcome RemoveSurplus(Scope& scope, const catalog::Group& group) {
   }
   const absl::Status status = scope.database.Remove(group.gid(), id);
   if (!status.ok() && !absl::IsNotFound(status)) return Retry("ChangingMembers", status);
-  return Wait("ChangingMembers", fmt::format("{} leaves its group", leaving->pod),
+  return Wait("ChangingMembers", fmt::format("{} is leaving its group", leaving->pod),
               OnPod(leaving->pod));
 }
 
@@ -66,10 +65,11 @@ Outcome ReplaceLost(Scope& scope, const catalog::Group& group) {
     if (IsSurplus(scope, *scope.At(member.address()))) continue;
     absl::Status status = scope.database.Replace(group.gid(), member.id(), member.address());
     if (!status.ok()) return Retry("MembersUnavailable", status);
-    return Wait("MembersUnavailable",
-                fmt::format("the server at {} lost its data, and gets a copy of its group's",
-                            member.address()),
-                OnPod(scope.At(member.address())->pod));
+    return Wait(
+        "MembersUnavailable",
+        fmt::format("the server at {} lost its data, and is copying the data from its group",
+                    member.address()),
+        OnPod(scope.At(member.address())->pod));
   }
   return Done();
 }
@@ -101,7 +101,7 @@ Outcome DeleteSurplusClaims(Scope& scope) {
     if (!ordinal || name != resources::ClaimName(pod) || *ordinal < scope.Replicas(gid)) continue;
     if (!scope.IsCore(gid) || !scope.MembersAreCertain(gid)) continue;
     if (HasLostWrites(*claim)) continue;
-    KeepWorse(Wait("ChangingMembers", fmt::format("the pod and claim of {} are deleted", pod),
+    KeepWorse(Wait("ChangingMembers", fmt::format("the pod and PVC of {} are deleted", pod),
                    {kube::kVolumeClaim, name}),
               &worst);
     const kube::Object set =

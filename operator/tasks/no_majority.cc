@@ -18,7 +18,7 @@ namespace {
 
 constexpr size_t kMostDescribedGroups = 5;
 
-constexpr char kBringThemBack[] = "Bring the members that are away back, and delete no claim";
+constexpr char kBringThemBack[] = "Bring the unavailable members back, and do not delete any PVC";
 
 std::string DescribeCopy(const LostGroup& group) {
   if (group.copy.empty()) return "No member reports a copy of its data";
@@ -30,7 +30,7 @@ std::string DescribeCopy(const LostGroup& group) {
 std::string DescribeSilent(const LostGroup& group) {
   if (group.silent.empty()) return "";
   const bool known = group.best_seen_until > group.whole_until;
-  return fmt::format(". A newer copy may be with {}{}", fmt::join(group.silent, " or "),
+  return fmt::format(". A newer copy may be on {}{}", fmt::join(group.silent, " or "),
                      known ? ": one had all writes until " + group.best_seen_until : "");
 }
 
@@ -60,22 +60,23 @@ bool NoMetaPodHasStarted(const Scope& scope) {
 // Meta is formed again from the catalog that the kv servers keep, so its last volume is not needed.
 std::string MetaWayOut(const Scope& scope, const LostGroup& meta) {
   if (const auto problem = ProblemOfNewMeta(scope)) {
-    return "Its recovery needs all of its pods, but " + problem->message;
+    return "Recovering meta needs all of its pods, but " + problem->message;
   }
   if (meta.for_good && NoMetaPodHasStarted(scope)) {
-    return "Its recovery needs all of its pods, but " +
+    return "Recovering meta needs all of its pods, but " +
            Diagnose(scope, {kube::kStatefulSet, resources::ServersName(scope.cluster, 0)});
   }
   const api::Cluster& cluster = scope.cluster;
-  const std::string start = meta.for_good
-                                ? "Waiting does not help:"
-                                : fmt::format("{}. If they are lost for good,", kBringThemBack);
+  const std::string start =
+      meta.for_good ? "Waiting does not help:"
+                    : fmt::format("{}. If the members are permanently lost,", kBringThemBack);
   if (const std::string obstacle = WhyMetaCannotRecover(scope); !obstacle.empty()) {
     return meta.for_good ? obstacle : fmt::format("{}. {}", kBringThemBack, obstacle);
   }
   return fmt::format(
       "{0} run `kubectl -n {1} delete pvc -l {2} --wait=false && kubectl -n {1} delete pod -l {2} "
-      "--force`. The reason MetaLost then has the command that recovers meta from the shard groups",
+      "--force`. The condition Ready (reason MetaLost) then shows the command that recovers meta "
+      "from the shard groups",
       start, cluster.ns,
       fmt::format("{}={},{}=meta", resources::kInstanceLabel, cluster.name,
                   resources::kComponentLabel));
@@ -84,21 +85,33 @@ std::string MetaWayOut(const Scope& scope, const LostGroup& meta) {
 }  // namespace
 
 std::string WarnOfDeletedClaims(const Scope& scope) {
-  std::vector<std::string> pods;
+  std::vector<std::string> pods, unchecked;
+  absl::Status error;
   for (const Server& server : scope.servers) {
     const kube::Object pod = scope.PodOf(server);
     if (server.gid == 0 || server.status || pod == nullptr) continue;
+    absl::StatusOr<bool> deleted = scope.LosesVolume(server);
     // The store may lag or lack the claim. On a lost node, that is worth a request.
-    if (scope.LosesVolume(server) ||
-        (AbsenceOfNode(scope, *pod) && ClaimIsBeingDeleted(scope, server).value_or(false))) {
+    if (!*deleted && AbsenceOfNode(scope, *pod)) deleted = ClaimIsBeingDeleted(scope, server);
+    if (!deleted.ok()) {
+      error.Update(deleted.status());
+      unchecked.push_back(server.pod);
+    } else if (*deleted) {
       pods.push_back(server.pod);
     }
   }
-  if (pods.empty()) return "";
+  std::string warning;
+  if (!pods.empty()) {
+    warning = fmt::format(
+        "Deleting the pod {} also deletes its volume, because its PVC is being deleted: first set "
+        "the volume's reclaim policy to Retain (docs/operations-reference.md#lost-nodes). ",
+        fmt::join(pods, " or "));
+  }
+  if (error.ok()) return warning;
   return fmt::format(
-      "A deleted claim's volume goes with the pod {}: first set the volume's reclaim policy to "
-      "Retain (docs/kubernetes-care.md#lost-nodes). ",
-      fmt::join(pods, " or "));
+      "{}Cannot read the PVC of {} ({}). Check the PVC before you delete the pod: a Terminating "
+      "PVC loses its volume with the pod. ",
+      warning, fmt::join(unchecked, " or "), std::string(error.message()));
 }
 
 std::string WhyMetaCannotRecover(const Scope& scope) {
@@ -122,10 +135,11 @@ std::string ShardsWayOut(const Scope& scope) {
   const bool for_good = std::ranges::all_of(scope.outage.groups, [](const auto& lost) {
     return lost.second.for_good && lost.second.silent.empty();
   });
-  return fmt::format("{}{} accept the loss, and rescue the slots into new groups: `{}`",
+  return fmt::format("{}{} accept the data loss, and recover the slots into new groups: `{}`",
                      WarnOfDeletedClaims(scope),
-                     for_good ? "Waiting does not help. Keep the claims,"
-                              : fmt::format("{}. If they are lost for good,", kBringThemBack),
+                     for_good
+                         ? "Waiting does not help. Keep the PVCs,"
+                         : fmt::format("{}. If the members are permanently lost,", kBringThemBack),
                      AcceptCommand(scope));
 }
 
@@ -142,7 +156,7 @@ std::string DescribeLostShards(const Scope& scope) {
                                 DescribeCopy(group), DescribeSilent(group)));
   }
   if (scope.cluster.backup) {
-    parts.emplace_back("The backup store may have a newer copy, which a rescue would take");
+    parts.emplace_back("The backup store may have a newer copy, which the recovery would use");
   }
   return fmt::format("{}", fmt::join(parts, ". "));
 }

@@ -88,7 +88,8 @@ Outcome Write(Scope& scope, const resources::Desired& desired) {
   // A StatefulSet that was just deleted for its claim template would come back with the same one.
   if (desired.kind == kube::kStatefulSet && scope.store.Get(desired.kind, scope.cluster.ns, name) &&
       absl::IsNotFound(scope.api.Get(desired.kind, scope.cluster.ns, name).status())) {
-    return Wait("Creating", fmt::format("StatefulSet {} is made anew", name), {desired.kind, name});
+    return Wait("Creating", fmt::format("StatefulSet {} is being recreated", name),
+                {desired.kind, name});
   }
   absl::StatusOr<Json> applied = scope.api.Apply(desired.kind, desired.object);
   if (!applied.ok()) return Refused(desired, applied.status());
@@ -114,7 +115,8 @@ Outcome ApplyOne(Scope& scope, resources::Desired desired) {
   if (desired.kind == kube::kStatefulSet) KeepRestartMark(scope, present, &desired.object);
   if (present == nullptr) return Write(scope, desired);
   if (kube::IsDeleting(*present)) {
-    return Wait("Creating", fmt::format("waiting for the old {} {} to go", desired.kind.name, name),
+    return Wait("Creating",
+                fmt::format("waiting for the old {} {} to be deleted", desired.kind.name, name),
                 {desired.kind, name});
   }
   if (!IsOwned(scope.cluster, *present)) {

@@ -84,7 +84,7 @@ std::optional<Problem> WithWayOut(const Scope& scope, const kube::Json& pod,
   const auto server = std::ranges::find(scope.servers, kube::NameOf(pod), &Server::pod);
   if (!problem || server == scope.servers.end()) return problem;
   if (problem->reason != "ImagePullFailed" && HasUnwantedVolume(scope, *server)) {
-    problem->message += fmt::format(". If its volume is the cause, delete the claim {}",
+    problem->message += fmt::format(". If its volume is the cause, delete the PVC {}",
                                     resources::ClaimName(server->pod));
   }
   problem->message += AdviceForHeldPod(scope, pod);

@@ -15,12 +15,13 @@ namespace {
 // Returns an empty string if the token fits.
 std::string WhyIgnored(const api::Rescue& rescue, const std::string& cluster_id,
                        const catalog::Catalog& catalog, const Outage& outage) {
-  if (!rescue.token.starts_with(cluster_id + "-g")) return "its token is not of this cluster";
+  if (!rescue.token.starts_with(cluster_id + "-g"))
+    return "its token does not belong to this cluster";
   const Gids lost = outage.Shards();
   for (const uint64_t gid : rescue.groups) {
     if (lost.contains(gid)) continue;
     return shard::IsAbandoned(catalog, gid)
-               ? fmt::format("the rescue of group {} has ended", gid)
+               ? fmt::format("the quorum-loss recovery of group {} has ended", gid)
                : fmt::format("group {} has not lost its majority", gid);
   }
   if (api::WithoutTimes(rescue.token) !=

@@ -50,7 +50,7 @@ std::optional<Problem> ProblemOfContainer(const std::string& pod, const Json& co
                             kube::At<int>(container, "/restartCount", 0) > 0;
   if (waiting == "CrashLoopBackOff" || failed_again) {
     return Problem{"ServersFail",
-                   fmt::format("container {} of pod {} ends again and again: {}",
+                   fmt::format("container {} of pod {} keeps crashing: {}",
                                TextAt(container, "/name"), pod, LastWords(container))};
   }
   return std::nullopt;
@@ -95,9 +95,10 @@ std::optional<Problem> ProblemOf(const Json& pod) {
   const Json& scheduled = kube::ConditionOf(pod, "PodScheduled");
   if (TextAt(scheduled, "/reason") == "Unschedulable") {
     // An autoscaler may be adding a node.
-    return Problem{"Unschedulable",
-                   fmt::format("pod {} fits on no node: {}", name, TextAt(scheduled, "/message")),
-                   std::chrono::minutes(2)};
+    return Problem{
+        "Unschedulable",
+        fmt::format("pod {} cannot be scheduled: {}", name, TextAt(scheduled, "/message")),
+        std::chrono::minutes(2)};
   }
   for (const char* containers : {"/status/initContainerStatuses", "/status/containerStatuses"}) {
     for (const Json& container : kube::PartAt(pod, containers)) {

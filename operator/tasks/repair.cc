@@ -41,7 +41,7 @@ absl::StatusOr<std::optional<Loss>> FindLoss(const Scope& scope, const Server& s
   if (pod == nullptr) return std::nullopt;
   std::optional<Absence> absence = server.status ? std::nullopt : AbsenceOfNode(scope, *pod);
   if (claim != nullptr && kube::IsDeleting(*claim)) {
-    return Loss{&server, "its claim is being deleted", 0, absence.has_value(), true};
+    return Loss{&server, "its PVC is being deleted", 0, absence.has_value(), true};
   }
   if (!scope.cluster.replacement_delay) return std::nullopt;
   if (server.IsQuarantined())
@@ -73,7 +73,7 @@ Outcome CheckHasNoLostWrites(const Scope& scope, const Server& server) {
   if (!has_them) return Done();
   return Fail("WritesLost",
               fmt::format("{} has acknowledged writes that the rest of {} has lost. Copy its "
-                          "volume, then delete the claim {} to have it replaced",
+                          "volume, then delete the PVC {} to have it replaced",
                           server.pod, shard::GroupName(server.gid), name));
 }
 
@@ -85,7 +85,7 @@ Outcome DiscardVolume(Scope& scope, const Loss& loss) {
   const kube::Object pod = scope.PodOf(server);
   if (claim == nullptr) {
     return Wait("ReplacingMember",
-                fmt::format("{} must be replaced, because {}. The operator did not make its claim: "
+                fmt::format("{} must be replaced, because {}. The operator did not create its PVC: "
                             "delete {} and the pod",
                             server.pod, loss.why, resources::ClaimName(server.pod)),
                 OnPod(server.pod));
@@ -144,13 +144,14 @@ Outcome CheckOthers(const Scope& scope, const catalog::Group& group,
     } else if (std::none_of(losses.begin(), losses.end(), is_lost)) {
       unwell = server;
     } else {
-      also_lost += fmt::format(", and {} is away too", server->pod);
+      also_lost += fmt::format(", and {} is unavailable too", server->pod);
     }
   }
   if (unwell != nullptr) {
-    return Wait("ReplacingMember",
-                fmt::format("{} is replaced when {} works again", first.server->pod, unwell->pod),
-                OnPod(unwell->pod));
+    return Wait(
+        "ReplacingMember",
+        fmt::format("{} will be replaced when {} works again", first.server->pod, unwell->pod),
+        OnPod(unwell->pod));
   }
   if (2 * well > MostVoters(scope, group)) return Done();
   return Fail("NoMajority",
@@ -203,12 +204,12 @@ Outcome RepairGroup(Scope& scope, const catalog::Group& group) {
   const Loss& first = losses.front();
   Outcome others = CheckOthers(scope, group, losses);
   if (first.due_millis > scope.wall_millis && others.kind != Outcome::Kind::kFail) {
-    return Wait(
-        "NodeLost",
-        fmt::format("{}; unless that changes, {} is replaced at {}", first.why, first.server->pod,
-                    absl::FormatTime("%FT%TZ", absl::FromUnixMillis(first.due_millis),
-                                     absl::UTCTimeZone())),
-        {.kind = kube::kPod, .name = first.server->pod, .due_millis = first.due_millis});
+    return Wait("NodeLost",
+                fmt::format("{}; unless that changes, {} will be replaced at {}", first.why,
+                            first.server->pod,
+                            absl::FormatTime("%FT%TZ", absl::FromUnixMillis(first.due_millis),
+                                             absl::UTCTimeZone())),
+                {.kind = kube::kPod, .name = first.server->pod, .due_millis = first.due_millis});
   }
   return others.done() ? DiscardVolume(scope, first) : others;
 }

@@ -54,10 +54,11 @@ std::map<uint64_t, int64_t> OpenConsent(const Scope& scope) {
 Outcome CheckConsent(const Scope& scope) {
   for (const auto& [gid, until_s] : OpenConsent(scope)) {
     if (SecondsIn(scope.outage.groups.at(gid).whole_until) >= until_s) continue;
-    return Fail("CopyAway",
-                fmt::format("the rescue waits, because the copy that you accepted for group {} is "
-                            "away, and any other one needs a new decision. Now {}. {}",
-                            gid, DescribeLostShards(scope), ShardsWayOut(scope)));
+    return Fail(
+        "CopyAway",
+        fmt::format("the quorum-loss recovery waits, because the copy that you accepted for group "
+                    "{} is unavailable. Using another copy needs your confirmation. Now {}. {}",
+                    gid, DescribeLostShards(scope), ShardsWayOut(scope)));
   }
   return Done();
 }
@@ -149,14 +150,16 @@ Outcome AwaitTargets(const Scope& scope, const Gids& targets) {
     const auto answers = [](const Server* server) { return server->status.has_value(); };
     if (!servers.empty() && std::ranges::all_of(servers, answers)) continue;
     if (const auto cause = FindObstacle(scope, targets)) {
-      const char* storage = WaitsForOldStorage(scope, gid, *cause)
-                                ? ". It has the old storage, because the new one is untried; "
-                                  "without spec.moveMembers its new claims get the new one"
-                                : "";
-      return Fail(cause->reason, "the rescue needs a new group, but " + cause->message + storage,
+      const char* storage =
+          WaitsForOldStorage(scope, gid, *cause)
+              ? ". The group uses the old storage settings, because the new settings are untested. "
+                "Without spec.moveMembers, its new PVCs get the new settings"
+              : "";
+      return Fail(cause->reason,
+                  "the quorum-loss recovery needs a new group, but " + cause->message + storage,
                   cause->limit);
     }
-    return Wait("Rescuing", fmt::format("the servers of the new group {} start", gid),
+    return Wait("Rescuing", fmt::format("the servers of the new group {} are starting", gid),
                 {kube::kStatefulSet, resources::ServersName(scope.cluster, gid)});
   }
   return Done();
@@ -168,22 +171,23 @@ Outcome StartRescue(Scope& scope, const Gids& targets, const resources::Desired&
     outcome = CheckStore(scope, scope.cluster.rescue.pods.store, "spec.backup.store");
   }
   if (outcome.done()) outcome = CreateOnce(scope, job);
-  return outcome.done() ? Wait("Rescuing", "the Job starts", {kube::kJob, kube::NameOf(job.object)})
-                        : outcome;
+  return outcome.done()
+             ? Wait("Rescuing", "the Job is starting", {kube::kJob, kube::NameOf(job.object)})
+             : outcome;
 }
 
 std::string RescueProgress(const catalog::Rescue& rescue) {
-  if (rescue.groups().empty()) return "checks the servers";
-  if (rescue.move() == 0) return "replays the best copies";
-  return fmt::format("fills the new groups: {} slots left", rescue.left_size());
+  if (rescue.groups().empty()) return "is checking the servers";
+  if (rescue.move() == 0) return "is replaying the best copies";
+  return fmt::format("is filling the new groups: {} slots left", rescue.left_size());
 }
 
 // A refusal may name a choice that only a person can make.
 Outcome RescueRefused(const Scope& scope, const std::string& job, const std::string& trouble) {
   const api::Cluster& cluster = scope.cluster;
   std::string message =
-      fmt::format("{}; to go on, remove the cause and run `kubectl -n {} delete job {}`", trouble,
-                  cluster.ns, job);
+      fmt::format("{}; to continue, remove the cause and run `kubectl -n {} delete job {}`",
+                  trouble, cluster.ns, job);
   for (const std::string field : {"acceptEmptySlots", "chooseAgain"}) {
     if (trouble.find("spec.rescue." + field) == std::string::npos) continue;
     kube::Json fields;
@@ -206,7 +210,7 @@ Outcome FollowRescue(Scope& scope, const kube::Json& job, const kube::Json& want
                              kube::AnnotationOf(wanted, resources::kRequestAnnotation);
   if (!IsOwned(scope.cluster, job) || other_request || (!runs && IsOutdatedJob(job, wanted))) {
     const Outcome outcome = DeleteJob(scope, job);
-    return outcome.done() ? Wait("Rescuing", "the Job starts again", {kube::kJob, name}) : outcome;
+    return outcome.done() ? Wait("Rescuing", "the Job is restarting", {kube::kJob, name}) : outcome;
   }
   if (state.phase == JobState::Phase::kFailed) return RescueRefused(scope, name, state.trouble);
   if (state.Finished())
@@ -224,13 +228,14 @@ Outcome FollowRescue(Scope& scope, const kube::Json& job, const kube::Json& want
 
 Outcome AdvanceRescue(Scope& scope, const kube::Object& job) {
   if (scope.catalog->apply_level() < kMetaLevelOfRescues) {
-    return Fail("UpgradeNeeded",
-                "some meta servers run a release that cannot rescue a group: set a newer "
-                "spec.image");
+    return Fail(
+        "UpgradeNeeded",
+        "some meta servers run a release without quorum-loss recovery: set a newer spec.image");
   }
   // A follower's catalog may lack the targets that meta has recorded.
   if (!scope.moves)
-    return Wait("MetaUnavailable", "the rescue waits for meta's leader to answer", OnServers());
+    return Wait("MetaUnavailable", "the quorum-loss recovery waits for meta's leader to answer",
+                OnServers());
   const Gids targets = RescueTargets(scope);
   if (Outcome outcome = ApplyTargets(scope, targets); !outcome.done()) return outcome;
   const bool runs = job != nullptr && StateOfJob(scope, *job).phase == JobState::Phase::kRunning;
@@ -305,7 +310,7 @@ Outcome RestartOldProxies(Scope& scope) {
   // An eviction could wait for good: the other proxies may have been on the lost nodes.
   if (absl::Status s = DeleteObject(scope, kube::kPod, *pod); !s.ok()) return ApiError(s);
   since.reset();
-  return Wait("Rescuing", kube::NameOf(*pod) + " restarts, because it keeps an old catalog",
+  return Wait("Rescuing", kube::NameOf(*pod) + " is restarting, because its catalog is outdated",
               OnPod(kube::NameOf(*pod)));
 }
 

@@ -32,7 +32,7 @@ Outcome RestartNow(Scope& scope, const Server& server, const kube::Json& pod) {
     const absl::StatusOr<bool> deleted = ClaimIsBeingDeleted(scope, server);
     if (!deleted.ok()) return Retry("Restarting", deleted.status());
     if (*deleted) {
-      return Wait("Restarting", server.pod + " stays, because its claim is being deleted",
+      return Wait("Restarting", server.pod + " is not restarted, because its PVC is being deleted",
                   OnPod(server.pod));
     }
   }
@@ -43,7 +43,7 @@ Outcome RestartNow(Scope& scope, const Server& server, const kube::Json& pod) {
                 OnPod(server.pod));
   }
   if (!status.ok()) return Retry("Restarting", status);
-  return Wait("Restarting", fmt::format("{} restarts with its new template", server.pod),
+  return Wait("Restarting", fmt::format("{} is restarting with its new template", server.pod),
               OnPod(server.pod));
 }
 
@@ -53,7 +53,7 @@ Outcome Restart(Scope& scope, const Server& server, const kube::Json& pod) {
   absl::Status status = scope.database.Cordon(server.gid, server.status->member_id(), kCordon);
   if (!status.ok()) return Retry("Restarting", status);
   return Wait("Restarting",
-              fmt::format("{} hands its leadership over before it restarts", server.pod),
+              fmt::format("{} is transferring leadership before it restarts", server.pod),
               OnPod(server.pod));
 }
 
@@ -173,7 +173,8 @@ Outcome RestartServers(Scope& scope) {
   if (outdated.empty()) return Done();
   const bool rescues = !scope.outage.accepted.empty() || scope.catalog->has_rescue();
   if (rescues && !scope.rescue_is_stuck) {
-    return Wait("Restarting", "servers with an older template restart after the rescue",
+    return Wait("Restarting",
+                "servers with an older template restart after the quorum-loss recovery",
                 OnServers());
   }
   for (const Server& server : scope.servers) {
@@ -191,7 +192,7 @@ Outcome RestartServers(Scope& scope) {
                std::pair(b.first->gid == 0, b.first->Leads());
       });
   if (!MakesNewPods(scope, server->gid)) {
-    return Wait("Restarting", "waiting for Kubernetes to take the new template",
+    return Wait("Restarting", "waiting for Kubernetes to apply the new template",
                 {kube::kStatefulSet, resources::ServersName(scope.cluster, server->gid)});
   }
   return Restart(scope, *server, *pod);

@@ -46,11 +46,10 @@ Outcome DeleteMark(Scope& scope, const kube::Json& mark) {
 
 // `keeping` says how to serve the data instead, if that is possible. It comes first.
 Outcome VolumesInUse(const Scope& scope, const std::string& content, const std::string& keeping) {
-  return Fail(
-      "RestoreRefused",
-      fmt::format("the claims data-{}-* have {}. {}Restore under another name, or, if nobody "
-                  "needs that data, delete this KDBCluster and these claims first",
-                  scope.cluster.name, content, keeping));
+  return Fail("RestoreRefused",
+              fmt::format("the PVCs data-{}-* have {}. {}Restore under another name, or, if nobody "
+                          "needs that data, delete this KDBCluster and these PVCs first",
+                          scope.cluster.name, content, keeping));
 }
 
 // Is done if no server belongs to a cluster, and all of them say so.
@@ -166,7 +165,7 @@ Outcome StartRestore(Scope& scope, const api::Restore& restore, const resources:
   if (outcome.done() && !marked) {
     outcome = CheckServersAreEmpty(
         scope, "the data of an earlier cluster, which may be newer than any backup",
-        fmt::format("To serve that data, {}delete this KDBCluster, keep the claims, and create it "
+        fmt::format("To serve that data, {}delete this KDBCluster, keep the PVCs, and create it "
                     "again without spec.restore. ",
                     cluster.delete_data ? "set spec.deletionPolicy to Retain, " : ""));
   }
@@ -182,19 +181,20 @@ Outcome StartRestore(Scope& scope, const api::Restore& restore, const resources:
   if (!absl::IsNotFound(identity)) return ApiError(identity);
   if (!marked) outcome = CreateOnce(scope, resources::RestoreMark(cluster, restore));
   if (outcome.done()) outcome = CreateOnce(scope, job);
-  return outcome.done()
-             ? Wait("Restoring", "the Job starts", {kube::kJob, resources::RestoreName(cluster)})
-             : outcome;
+  return outcome.done() ? Wait("Restoring", "the Job is starting",
+                               {kube::kJob, resources::RestoreName(cluster)})
+                        : outcome;
 }
 
 std::string RestoreProgress(const Scope& scope) {
-  if (!scope.catalog) return "founds the cluster";
+  if (!scope.catalog) return "is bootstrapping the cluster";
   uint64_t bytes = 0;
   if (scope.moves) {
     for (const metapb::GroupUsage& group : scope.moves->groups()) bytes += group.bytes();
   }
   const uint64_t mib = (bytes >> 20) / kProgressStepMiB * kProgressStepMiB;
-  return mib == 0 ? "fills the groups" : fmt::format("fills the groups, which have {} MiB", mib);
+  return mib == 0 ? "is filling the groups"
+                  : fmt::format("is filling the groups, which have {} MiB", mib);
 }
 
 // The catalog of this pass may be older than the Job's end. AssignSlots must not act on that one.
@@ -233,12 +233,14 @@ Outcome FollowRestore(Scope& scope, const api::Restore& restore, const kube::Jso
   const bool runs = state.phase == JobState::Phase::kRunning;
   if (!owned || (!runs && IsOutdatedJob(job, wanted))) {
     const Outcome outcome = DeleteJob(scope, job);
-    return outcome.done() ? Wait("Restoring", "the Job starts again", {kube::kJob, name}) : outcome;
+    return outcome.done() ? Wait("Restoring", "the Job is restarting", {kube::kJob, name})
+                          : outcome;
   }
   if (state.phase == JobState::Phase::kFailed) {
-    return Fail("RestoreFailed",
-                fmt::format("{}; to go on, remove the cause and run: kubectl -n {} delete job {}",
-                            state.trouble, scope.cluster.ns, name));
+    return Fail(
+        "RestoreFailed",
+        fmt::format("{}; to continue, remove the cause and run: kubectl -n {} delete job {}",
+                    state.trouble, scope.cluster.ns, name));
   }
   const std::string trouble = state.trouble.empty() ? "" : "; " + state.trouble;
   if (!runs && state.evictions >= kTooManyEvictions) {
@@ -272,7 +274,7 @@ Outcome RestoreData(Scope& scope) {
     const bool ended = job == nullptr || StateOfJob(scope, *job).Finished();
     if (Outcome outcome = ended ? Done() : DeleteJob(scope, *job); !outcome.done()) return outcome;
     return Fail("RestoreHibernated",
-                "the restore has not ended, and cannot go on while spec.hibernate is true");
+                "the restore has not ended, and cannot continue while spec.hibernate is true");
   }
   if (!cluster.restore || (mark != nullptr && !IsFromSource(*mark, *cluster.restore))) {
     return DropOtherMark(scope, *mark);

@@ -175,14 +175,16 @@ Outcome RotateAuthority(Scope& scope) {
   const Certificates& certificates = memory.certificates;
   const auto wait = [&](const std::string& whom) {
     // An error may follow the pod's name. A new text of it is no progress.
-    return Wait("Rotating",
-                fmt::format("the CA changes ({}): waiting for {}", certificates.rotation, whom),
-                OnServers(certificates.rotation + whom.substr(0, whom.find(':'))));
+    return Wait(
+        "Rotating",
+        fmt::format("the CA is being rotated ({}): waiting for {}", certificates.rotation, whom),
+        OnServers(certificates.rotation + whom.substr(0, whom.find(':'))));
   };
   // The kubelets must hear of the Secret before they hear of their pods.
   if (memory.files_changed && scope.now - *memory.files_changed < std::chrono::seconds(1)) {
-    return certificates.waits_for_pods ? wait("the pods")
-                                       : Wait("Renewing", "the pods get new files", OnServers());
+    return certificates.waits_for_pods
+               ? wait("the pods")
+               : Wait("Renewing", "the pods are loading new certificates", OnServers());
   }
   Outcome touched;
   if (certificates.waits_for_pods || memory.files_changed) touched = TouchPods(scope);

@@ -65,25 +65,25 @@ Outcome SetList(Scope& scope, const Gids& gids, bool takes_back) {
   if (Outcome outcome = CheckScaling(scope); !outcome.done()) return outcome;
   if (Outcome outcome = CheckNewGroups(scope, gids); !outcome.done()) return outcome;
   if (scope.members_move && !takes_back) {
-    return Deferred(ScalingReason(scope), "the slots move after the members");
+    return Deferred(ScalingReason(scope), "slot migration starts after the members have moved");
   }
   if (Outcome outcome = CheckRoom(scope, gids); !outcome.done()) return outcome;
   const absl::Status status = scope.database.SetGroups({gids.begin(), gids.end()});
   if (!status.ok()) return Retry(ScalingReason(scope), status);
   scope.list_changed = true;
   return Wait(ScalingReason(scope),
-              fmt::format("the slots are spread over groups {}", fmt::join(gids, ", ")),
+              fmt::format("the slots are being spread over groups {}", fmt::join(gids, ", ")),
               OnServers());
 }
 
 std::string DescribeMoves(const Scope& scope) {
-  if (scope.catalog->moves().empty()) return "waiting for meta to plan the moves";
+  if (scope.catalog->moves().empty()) return "waiting for meta to plan the slot migrations";
   std::string text = fmt::format("{} slots left to move", scope.SlotsLeft());
   if (!scope.moves) return text;
   for (const metapb::MoveView& view : scope.moves->moves()) {
     const metapb::MoveProgress& progress = view.progress();
     if (progress.waits_for().empty() || progress.wait() == metapb::MoveProgress::ITS_TURN) continue;
-    return fmt::format("{}; the move from group {} to group {} waits for {}", text,
+    return fmt::format("{}; the slot migration from group {} to group {} waits for {}", text,
                        view.move().from(), view.move().to(), progress.waits_for());
   }
   return text;
@@ -125,16 +125,15 @@ Outcome DeleteRetired(Scope& scope, uint64_t gid) {
     kinds = {kube::kVolumeClaim, kube::kService, kube::kDisruptionBudget};
   }
   Outcome outcome =
-      Wait("ScalingIn", fmt::format("group {} has left; its pods and claims are deleted", gid),
+      Wait("ScalingIn", fmt::format("group {} has left; its pods and PVCs are deleted", gid),
            {kube::kStatefulSet, resources::ServersName(scope.cluster, gid)});
   for (const kube::Kind& kind : kinds) {
     for (const kube::Object& object : scope.ObjectsOf(kind, group)) {
       if (HasLostWrites(*object) && !kube::IsDeleting(*object)) {
-        outcome = Fail(
-            "WritesLost",
-            fmt::format("the claim {} has acknowledged writes that the rest of "
-                        "group {} had lost before it left. Copy its volume, then delete the claim",
-                        kube::NameOf(*object), gid));
+        outcome = Fail("WritesLost",
+                       fmt::format("the PVC {} has acknowledged writes that the rest of group {} "
+                                   "had lost before it left. Copy its volume, then delete the PVC",
+                                   kube::NameOf(*object), gid));
       } else if (absl::Status s = DeleteObject(scope, kind, *object); !s.ok()) {
         return Retry("ScalingIn", s);
       }

@@ -156,7 +156,7 @@ Outcome CheckNamespace(const Scope& scope) {
     if (ns == scope.cluster.ns) return Done();
     return Fail("NamespaceChanged",
                 fmt::format("these volumes are from the namespace {0}, and their members look for "
-                            "each other there. Keep the volumes, and create their claims, the "
+                            "each other there. Keep the volumes, and create their PVCs, the "
                             "ConfigMaps, the Secrets and the KDBCluster in {0}. To change the "
                             "namespace, restore a backup into a KDBCluster with new volumes",
                             ns));
@@ -184,7 +184,7 @@ Outcome AskServers(Scope& scope) {
 Outcome RequireCatalog(Scope& scope) {
   if (scope.catalog) return CheckNamespace(scope);
   if (!scope.catalog_error.ok()) return Retry("MetaUnavailable", scope.catalog_error);
-  return Wait("Creating", "the meta group starts", OnServers());
+  return Wait("Creating", "the meta group is starting", OnServers());
 }
 
 }  // namespace kdb::tasks

@@ -122,7 +122,7 @@ Outcome MovePod(Scope& scope, const kube::Json& pod, const Crowd& crowd) {
   }
   const absl::Status status = TakePod(scope, pod);
   if (!status.ok() && !absl::IsResourceExhausted(status)) return Retry("MovingMembers", status);
-  return Wait("MovingMembers", name + " goes to another node", OnPod(name));
+  return Wait("MovingMembers", name + " is moving to another node", OnPod(name));
 }
 
 // An attempt is the nodes' checksum and the pod's uid. It is under way until that pod is gone.

@@ -82,8 +82,8 @@ Outcome CheckClassIsGranted(const Scope& scope) {
     }
     return Fail(
         "ObjectRefused",
-        fmt::format("the claim {} asked for the class {}, and got {}: set {}.className to "
-                    "that, or correct the policy that changes claims and delete this one",
+        fmt::format("the PVC {} asked for the class {}, and got {}: set {}.className to that, or "
+                    "correct the policy that changes PVCs and delete this one",
                     kube::NameOf(*claim), spec.storage_class,
                     kube::TextAt(*claim, "/spec/storageClassName"), StorageField(server.gid)));
   }
@@ -102,7 +102,7 @@ Outcome CheckSizeIsGranted(const Scope& scope) {
       continue;
     }
     return Wait("MovingMembers",
-                "the next member moves when " + kube::NameOf(*claim) + " has its size",
+                "the next member moves when " + kube::NameOf(*claim) + " has the specified size",
                 {kube::kVolumeClaim, kube::NameOf(*claim)});
   }
   return Done();
@@ -156,9 +156,9 @@ Outcome CheckNewVolume(const Scope& scope, const Server& server) {
   const api::Servers& spec = scope.cluster.ServersOf(server.gid);
   const std::string field = StorageField(server.gid);
   if (spec.replicas < 3) {
-    return Fail("TooFewMembers",
-                fmt::format("{} needs three replicas to move a member: raise them, or set {} back",
-                            shard::GroupName(server.gid), field));
+    return Fail("TooFewMembers", fmt::format("{} needs three replicas to move a member: raise the "
+                                             "number of replicas, or set {} back",
+                                             shard::GroupName(server.gid), field));
   }
   const uint64_t bytes = server.status ? server.status->bytes() : 0;
   const uint64_t size = resources::ParseQuantity(spec.storage_size).value_or(0);
@@ -209,7 +209,7 @@ Outcome MoveToNewVolumes(Scope& scope) {
   if (const Server* stranded = *found) {
     scope.memory.trial_group = stranded->gid;
     return Wait("MovingMembers",
-                stranded->pod + " tries the new class, because its old one gives no volume",
+                stranded->pod + " tries the new class, because the old class provisions no volume",
                 OnPod(stranded->pod));
   }
   const std::map<uint64_t, const Server*> next = NextMembers(scope);

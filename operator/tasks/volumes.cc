@@ -49,7 +49,7 @@ Outcome AwaitGrowth(Scope& scope, const kube::Json& claim, const std::string& si
   const bool offline = !kube::ConditionOf(claim, "FileSystemResizePending").is_null();
   return Wait(
       "GrowingVolumes",
-      fmt::format("volume {} grows from {} to {}{}", kube::NameOf(claim),
+      fmt::format("volume {} is growing from {} to {}{}", kube::NameOf(claim),
                   kube::TextAt(claim, "/status/capacity/storage"), size,
                   offline ? "; if that does not end, delete its pod" : ""),
       {kube::kVolumeClaim, kube::NameOf(claim), kube::TextAt(claim, "/status/capacity/storage")});
@@ -139,9 +139,10 @@ Outcome RenewClaimTemplate(Scope& scope, uint64_t gid) {
   if (!MakesNewPods(scope, gid)) return Done();
   const absl::Status status = DeleteObject(scope, kube::kStatefulSet, *set, {.orphan = true});
   if (!status.ok()) return ApiError(status);
-  return Wait("GrowingVolumes",
-              fmt::format("StatefulSet {} is made anew around its pods", kube::NameOf(*set)),
-              {kube::kStatefulSet, kube::NameOf(*set)});
+  return Wait(
+      "GrowingVolumes",
+      fmt::format("StatefulSet {} is being recreated; its pods keep running", kube::NameOf(*set)),
+      {kube::kStatefulSet, kube::NameOf(*set)});
 }
 
 Outcome GrowGroup(Scope& scope, uint64_t gid) {

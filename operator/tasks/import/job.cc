@@ -72,14 +72,20 @@ Outcome FindImportLogin(Scope& scope, const api::Import& spec, resources::Import
     return Done();
   }
   const auto user = acl::User::Parse(stored->rules(), acl::Source::kStored);
-  if (user.ok() && user->enabled() && user->nopass()) return Done();
+  if (!user.ok()) {
+    return Fail("UsersInvalid",
+                fmt::format("the Job logs in as the user default, whose rules this operator cannot "
+                            "parse ({}). Upgrade the operator, or redefine that user",
+                            std::string(user.status().message())));
+  }
+  if (user->enabled() && user->nopass()) return Done();
   for (const auto& [name, key] : PlacesOfPassword(scope, spec, *stored)) {
     if (name.empty()) continue;
     const auto secret = scope.api.Get(kube::kSecret, scope.cluster.ns, name);
     if (absl::IsNotFound(secret.status())) continue;
     if (!secret.ok()) return ApiError(secret.status());
     const resources::Files files = resources::FilesOf(*secret);
-    if (user.ok() && files.contains(key) && user->Accepts(acl::HashPassword(files.at(key)))) {
+    if (files.contains(key) && user->Accepts(acl::HashPassword(files.at(key)))) {
       target->password_secret = name;
       target->password_key = key;
       return Done();
@@ -102,8 +108,9 @@ Outcome CheckImportSecrets(Scope& scope, const api::Import& spec) {
   }
   if (worst.done() && scope.pod_tls.client_certificates && TargetOfImport(scope, spec).tls &&
       spec.target_certificate_secret.empty()) {
-    return Fail("SecretMissing",
-                "the proxies demand a certificate: set spec.import.targetCertificateSecretName");
+    return Fail(
+        "SecretMissing",
+        "the proxies require a client certificate: set spec.import.targetCertificateSecretName");
   }
   return worst;
 }
@@ -114,7 +121,7 @@ Outcome StartImport(Scope& scope, const api::Import& spec) {
       Observed(scope, kube::kDeployment, resources::ProxyName(scope.cluster));
   if (!scope.catalog || scope.roster.founding || scope.awaits_restore || proxies == nullptr ||
       kube::At<int>(*proxies, "/status/readyReplicas", 0) == 0 || PendingRestart(scope)) {
-    return Deferred("WaitingForPods", "the import starts when the cluster serves its newest spec");
+    return Deferred("WaitingForPods", "the import starts when the cluster runs its current spec");
   }
   // That level came with the same release as the live import.
   if (scope.catalog->apply_level() < kMetaLevelOfWeights) {

@@ -31,14 +31,15 @@ struct ImportPhase {
 };
 
 constexpr ImportPhase kImportPhases[] = {
-    {"connecting", "Connecting", "the Job connects to the source"},
-    {"receiving", "Receiving", "the source sends its snapshot", true},
-    {"checking", "Checking", "the Job checks the snapshot", true},
-    {"loading", "Loading", "the Job loads the snapshot", true},
-    {"following", "Following", "the Job applies the source's writes"},
-    {"caught-up", "CaughtUp", "set spec.import.step to Switch when you are ready to move clients"},
-    {"comparing", "Comparing", "the Job compares all keys while the writers go on"},
-    {"pausing", "Pausing", "the source's writes must stop; if this lasts, read the Job's log"},
+    {"connecting", "Connecting", "the Job is connecting to the source"},
+    {"receiving", "Receiving", "the source is sending its snapshot", true},
+    {"checking", "Checking", "the Job is checking the snapshot", true},
+    {"loading", "Loading", "the Job is loading the snapshot", true},
+    {"following", "Following", "the Job is applying the source's writes"},
+    {"caught-up", "CaughtUp", "set spec.import.step to Switch when you are ready for the cutover"},
+    {"comparing", "Comparing", "the Job is comparing all keys while writes continue"},
+    {"pausing", "Pausing",
+     "waiting for the source's writes to stop; if this takes long, read the Job's log"},
     {"clients-may-move", "ClientsMayMove",
      "move all clients to this cluster now, and then set spec.import.step to Done"}};
 
@@ -107,7 +108,7 @@ kube::Json ProgressOfImport(Scope& scope, const api::Import& spec, const kube::J
   if (PauseIsLost(scope, before)) {
     if (phase == "Failed") return before;  // later pods only find that the cluster is not empty
     return InPhase("Failed",
-                   "clients were told to move, but the source takes writes again, and nothing "
+                   "clients were told to move, but the source accepts writes again, and nothing "
                    "copies them: stop its writers now; " +
                        (state.trouble.empty() ? "the Job's pod was deleted" : state.trouble));
   }

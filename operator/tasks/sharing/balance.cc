@@ -15,10 +15,10 @@ constexpr std::chrono::milliseconds kBalancePause{60'000};
 
 // Empty: meta may move slots.
 std::string ReasonToPause(const Scope& scope) {
-  if (scope.catalog->has_rescue()) return "a rescue is under way";
+  if (scope.catalog->has_rescue()) return "a quorum-loss recovery is under way";
   if (!scope.outage.groups.empty()) return "a group has no majority";
-  if (PendingRestart(scope)) return "pods restart";
-  return scope.roster.chosen == scope.roster.core ? "" : "the number of groups changes";
+  if (PendingRestart(scope)) return "pods are restarting";
+  return scope.roster.chosen == scope.roster.core ? "" : "the number of groups is changing";
 }
 
 bool ShouldBalance(const api::Sharing& sharing, bool is_on) {
@@ -34,7 +34,7 @@ Outcome KeepBalance(Scope& scope) {
     if (sharing.balance != api::Balance::kAuto) return Done();
     return Fail("UpgradeNeeded",
                 "spec.shards.balance needs release 0.8.0 or later in all servers: set a newer "
-                "spec.image, or wait for the roll to end");
+                "spec.image, or wait for the rolling restart to end");
   }
   if (!scope.moves) return Done();  // meta has no leader, so nothing balances
   const bool is_on = scope.catalog->balance().on();
@@ -50,7 +50,8 @@ Outcome KeepBalance(Scope& scope) {
   const absl::Status status = scope.database.SetBalance(request);
   if (!status.ok()) return Retry("MetaUnavailable", status);
   if (wanted == is_on) return Done();
-  return Deferred("SettingBalance", wanted ? "balancing starts" : "balancing stops");
+  return Deferred("SettingBalance",
+                  wanted ? "turning the balancer on" : "turning the balancer off");
 }
 
 }  // namespace kdb::tasks

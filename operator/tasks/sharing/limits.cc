@@ -36,7 +36,7 @@ Outcome LimitError(uint32_t database, const absl::Status& error) {
   if (absl::IsUnimplemented(error)) {
     return Fail("UpgradeNeeded",
                 "spec.databases needs release 0.8.0 or later in all servers: set a newer "
-                "spec.image, or wait for the roll to end (" +
+                "spec.image, or wait for the rolling restart to end (" +
                     std::string(error.message()) + ")");
   }
   const std::string text = fmt::format("database {}: {}", database, std::string(error.message()));
