@@ -13,7 +13,7 @@ type mistake struct{ option, reason string }
 
 var (
 	badImage   = mistake{"--set=image=eraftkdb/eraftkdb:none,imagePullPolicy=Never", "ImagePullFailed"}
-	badSetting = mistake{"--set=config.kv.block-cache=128MB", "ServersFail"}
+	badSetting = mistake{"--set=config.kv.block-cache=plenty", "ServersFail"}
 	unreadyPod = mistake{"--set=config.kv.disk-warn=1,config.kv.disk-full=2", "DiskFull"}
 	hangingPod = mistake{`--set-json=shards.podTemplate.spec={"volumes": [{"name": "x", "secret": {"secretName": "typo"}}],` +
 		`"containers": [{"name": "kv", "volumeMounts": [{"name": "x", "mountPath": "/x"}]}]}`, "PodNotStarted"}
@@ -95,7 +95,7 @@ func takeMistakesBack(e *env) {
 	e.awaitReady("my", recovery)
 	e.kubectl("scale", "kdb/my", "--replicas=1")
 	for _, m := range []mistake{
-		{"--set-string=config.proxy.deadline=10", "ServersFail"},
+		{"--set-string=config.proxy.deadline=soon", "ServersFail"},
 		{"--set=shards.storage.size=20Gi", "VolumeNotGrown"},
 		{"--set=proxy.podTemplate.spec.nodeSelektor.disk=fast", "ObjectRefused"},
 	} {
