@@ -21,12 +21,13 @@ int main(int argc, char** argv) {
        .add_settings =
            [&](kdb::config::Settings& settings) {
              settings.Add("proxy-admin", &options.proxy_admin,
-                          "Accept SHARDGROUP JOIN, LEAVE and MOVE from proxies");
+                          "Accept SHARDGROUP JOIN, LEAVE and MOVE from Redis clients. Set it on "
+                          "all meta servers");
              settings.AddDuration("balance-after", &options.reconciler.balance.after,
-                                  "How long a group is overloaded before the balancer acts",
+                                  "How long a group must stay overloaded before the balancer acts",
                                   std::chrono::seconds(1), std::chrono::hours(24));
              settings.AddDuration("balance-rest", &options.reconciler.balance.rest,
-                                  "How long the balancer leaves a slot alone after a move",
+                                  "How long the balancer leaves a slot alone after its migration",
                                   std::chrono::seconds(1), std::chrono::hours(30 * 24));
            },
        .start =

@@ -8,6 +8,7 @@
 #include <fstream>
 #include <string_view>
 
+#include "pkg/base/size_text.h"
 #include "pkg/config/values.h"
 
 namespace kdb::process {
@@ -61,7 +62,9 @@ absl::StatusOr<Memory> ProcessMemory() {
 
 absl::StatusOr<Memory> WithLimit(const Memory& memory, const char* limit) {
   if (limit == nullptr || *limit == '\0') return memory;
-  const absl::StatusOr<uint64_t> bytes = config::ParseBytes(limit);
+  // A control group without a limit shows a number that is too large for a size.
+  absl::StatusOr<uint64_t> bytes = config::ParseNumber(limit);
+  if (!bytes.ok()) bytes = ParseSize(limit);
   if (!bytes.ok() || *bytes == 0) {
     return absl::InvalidArgumentError(
         fmt::format("KDB_MEMORY_LIMIT is \"{}\"; it must be a size such as 512MiB", limit));

@@ -67,6 +67,8 @@ TEST(WithLimitTest, TheVariableCanOnlyLowerTheLimit) {
   EXPECT_TRUE(WithLimit(machine, "512MiB")->limited);
   EXPECT_EQ(WithLimit(machine, "512MiB")->bytes, 512U << 20);
   EXPECT_EQ(WithLimit(machine, "2GiB")->bytes, 1U << 30);
+  EXPECT_EQ(WithLimit(machine, "512mb")->bytes, 512U << 20);
+  EXPECT_EQ(WithLimit(machine, "9223372036854771712")->bytes, 1U << 30);
   EXPECT_TRUE(absl::IsInvalidArgument(WithLimit(machine, "much").status()));
 }
 

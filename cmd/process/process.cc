@@ -63,13 +63,14 @@ obs::Registry NewRegistry() {
 
 void AddPortSettings(config::Settings& settings, rpc::ServerOptions* port) {
   using std::chrono::milliseconds;
-  settings.Add("listen", &port->address, "host:port of gRPC and of the frame protocol",
+  settings.Add("listen", &port->address, "host:port for other servers, proxies and kdbctl",
                config::IsListenAddress);
   settings.Add("max-connections", &port->max_connections,
-               "Maximum number of connections to this port", 16, 1'000'000);
-  settings.AddDuration("preface-timeout", &port->preface_timeout,
-                       "Time for a new connection to identify its protocol before it is closed",
-                       milliseconds(100), milliseconds(600'000));
+               "Maximum number of connections to the listen port", 16, 1'000'000);
+  settings.AddDuration(
+      "preface-timeout", &port->preface_timeout,
+      "Close a new connection that does not identify its protocol within this time",
+      milliseconds(100), milliseconds(600'000));
 }
 
 void FitToDescriptors(spdlog::logger& logger, uint64_t reserved, const std::string& setting,

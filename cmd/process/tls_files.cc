@@ -22,12 +22,13 @@ std::string ModeOf(const TlsSettings& settings, const char* strictest) {
 
 void AddTlsSettings(config::Settings& settings, TlsSettings* tls) {
   settings.AddChoice("tls", &tls->mode,
-                     "Mutual TLS between servers; if not set, require with a tls-dir, else off",
+                     "Mutual TLS between servers (by default require with tls-dir, otherwise off)",
                      {tls::kModeNames.begin(), tls::kModeNames.end()});
   settings.Add("tls-dir", &tls->dir,
-               "Directory with tls.crt, tls.key and ca.crt, reloaded when they change");
+               "Directory with tls.crt, tls.key and ca.crt for TLS between servers, reloaded when "
+               "they change");
   settings.Add("tls-domain", &tls->domain,
-               "Domain that all certificates must name; empty: that of tls.crt",
+               "Domain that all certificates must name; empty: the domain of tls.crt",
                [](const std::string& domain) {
                  return domain.empty() ? absl::OkStatus() : tls::CheckDomain(domain);
                });
@@ -35,11 +36,11 @@ void AddTlsSettings(config::Settings& settings, TlsSettings* tls) {
 
 void AddClientTlsSettings(config::Settings& settings, TlsSettings* tls) {
   settings.AddChoice("client-tls", &tls->mode,
-                     "TLS for clients; if not set, required with a client-tls-dir, else off",
+                     "TLS for clients (by default required with client-tls-dir, otherwise off)",
                      {"off", "optional", "required"});
   settings.Add("client-tls-dir", &tls->dir,
-               "Directory with tls.crt and tls.key for clients, reloaded when they change; a "
-               "ca.crt in it demands client certificates");
+               "Directory with tls.crt and tls.key for clients, reloaded when they change. With a "
+               "ca.crt there, clients need certificates");
 }
 
 absl::StatusOr<tls::Policy> TlsFiles::ForCluster(const TlsSettings& settings, tls::Role role) {

@@ -18,7 +18,7 @@ constexpr std::string_view kSizePrefixes = "KMGTP";
 constexpr double kLargestSize = 0x1p60;
 
 std::optional<double> BytesOfUnit(std::string_view unit) {
-  if (unit.empty() || unit == "B" || unit == "BYTES") return 1;
+  if (unit.empty() || unit == "B" || unit == "BYTE" || unit == "BYTES") return 1;
   const size_t power = kSizePrefixes.find(unit.front());
   const std::string_view rest = unit.substr(1);
   if (power == unit.npos || !(rest.empty() || rest == "B" || rest == "I" || rest == "IB")) {

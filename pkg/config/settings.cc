@@ -11,8 +11,11 @@
 #include <utility>
 
 #include "pkg/base/damage.h"
+#include "pkg/base/nearest_name.h"
+#include "pkg/base/size_text.h"
 #include "pkg/base/status.h"
 #include "pkg/base/text.h"
+#include "pkg/config/command_line.h"
 #include "pkg/config/settings_file.h"
 #include "pkg/config/values.h"
 
@@ -23,13 +26,26 @@ struct Settings::Setting {
   std::string help;
   std::function<std::string()> show;  // the current value
   std::function<absl::Status(const std::vector<std::string>&)> set;
-  bool is_list;
-  bool is_flag;
+  Kind kind;
   std::vector<std::string> from_flags;
   CLI::Option* option = nullptr;
+
+  const char* ValueName() const {
+    if (kind == Kind::kNumber) return "N";
+    if (kind == Kind::kList) return "LIST";
+    if (kind == Kind::kPercent) return "PERCENT";
+    if (kind == Kind::kSize) return "SIZE";
+    if (kind == Kind::kDuration) return "DURATION";
+    if (name.ends_with("-dir")) return "DIR";
+    return name.ends_with("-file") ? "FILE" : "VALUE";
+  }
 };
 
 namespace {
+
+constexpr char kValuesHelp[] =
+    "Sizes: 128MiB or 128MB (steps of 1024), 128M (steps of 1000), or bytes.\n"
+    "Durations: 500ms, 10s, 1h30m or 7d. To turn a switch off, write --NAME=false.";
 
 std::string FormatBytes(uint64_t v) {
   static constexpr std::pair<uint64_t, const char*> kUnits[] = {
@@ -86,13 +102,13 @@ Settings::~Settings() = default;
 void Settings::AddSetting(const std::string& name, const std::string& help,
                           std::function<std::string()> show,
                           std::function<absl::Status(const std::vector<std::string>&)> set,
-                          bool is_list, bool is_flag) {
+                          Kind kind) {
   const std::string initial = show();
-  const std::string shown_default = is_flag && initial == "false" ? "" : initial;
+  const std::string shown_default = kind == Kind::kSwitch && initial == "false" ? "" : initial;
   std::string text =
       help.empty() || shown_default.empty() ? help : fmt::format("{} [{}]", help, shown_default);
-  settings_.push_back(std::make_unique<Setting>(Setting{
-      name, std::move(text), std::move(show), std::move(set), is_list, is_flag, {}, nullptr}));
+  settings_.push_back(std::make_unique<Setting>(
+      Setting{name, std::move(text), std::move(show), std::move(set), kind, {}, nullptr}));
 }
 
 void Settings::Add(const std::string& name, std::string* value, const std::string& help,
@@ -109,7 +125,7 @@ void Settings::Add(const std::string& name, std::string* value, const std::strin
         *value = text;
         return absl::OkStatus();
       },
-      false, false);
+      Kind::kText);
 }
 
 void Settings::Add(const std::string& name, bool* value, const std::string& help) {
@@ -119,7 +135,7 @@ void Settings::Add(const std::string& name, bool* value, const std::string& help
         KDB_ASSIGN_OR_RETURN(*value, ParseBool(v.back()));
         return absl::OkStatus();
       },
-      false, true);
+      Kind::kSwitch);
 }
 
 void Settings::Add(const std::string& name, uint64_t* value, const std::string& help, uint64_t min,
@@ -133,7 +149,7 @@ void Settings::Add(const std::string& name, uint64_t* value, const std::string& 
         *value = parsed;
         return absl::OkStatus();
       },
-      false, false);
+      Kind::kNumber);
 }
 
 void Settings::Add(const std::string& name, std::vector<std::string>* value,
@@ -150,7 +166,7 @@ void Settings::Add(const std::string& name, std::vector<std::string>* value,
         }
         return absl::OkStatus();
       },
-      true, false);
+      Kind::kList);
 }
 
 void Settings::AddChoice(const std::string& name, std::string* value, const std::string& help,
@@ -162,7 +178,7 @@ void Settings::AddChoice(const std::string& name, std::string* value, const std:
         KDB_ASSIGN_OR_RETURN(*value, ParseChoice(v.back(), choices));
         return absl::OkStatus();
       },
-      false, false);
+      Kind::kText);
 }
 
 void Settings::AddPercent(const std::string& name, uint64_t* value, const std::string& help) {
@@ -174,7 +190,7 @@ void Settings::AddPercent(const std::string& name, uint64_t* value, const std::s
         *value = parsed;
         return absl::OkStatus();
       },
-      false, false);
+      Kind::kPercent);
 }
 
 void Settings::AddBytes(const std::string& name, uint64_t* value, const std::string& help,
@@ -182,13 +198,13 @@ void Settings::AddBytes(const std::string& name, uint64_t* value, const std::str
   AddSetting(
       name, help, [value] { return FormatBytes(*value); },
       [=](const auto& v) {
-        KDB_ASSIGN_OR_RETURN(uint64_t parsed, ParseBytes(v.back()));
+        KDB_ASSIGN_OR_RETURN(uint64_t parsed, ParseSize(v.back()));
         if (parsed < min || parsed > max)
           return OutOfRange(v.back(), FormatBytes(min), FormatBytes(max));
         *value = parsed;
         return absl::OkStatus();
       },
-      false, false);
+      Kind::kSize);
 }
 
 void Settings::AddDuration(const std::string& name, std::chrono::milliseconds* value,
@@ -204,7 +220,7 @@ void Settings::AddDuration(const std::string& name, std::chrono::milliseconds* v
         *value = parsed;
         return absl::OkStatus();
       },
-      false, false);
+      Kind::kDuration);
 }
 
 absl::StatusOr<Settings::Outcome> Settings::Parse(int argc, const char* const* argv) {
@@ -212,14 +228,17 @@ absl::StatusOr<Settings::Outcome> Settings::Parse(int argc, const char* const* a
   app.set_version_flag("--version", fmt::format("{} {}", program_, version_));
   std::string config_file;
   app.add_option("--config", config_file,
-                 "YAML file of settings; the keys are the names of the flags");
+                 "YAML file of settings; the keys are the names of the flags, and a flag overrides "
+                 "the file")
+      ->type_name("FILE");
+  app.footer(kValuesHelp);
   for (auto& setting : settings_) {
     setting->option = app.add_option("--" + setting->name, setting->from_flags, setting->help);
-    setting->option->option_text(" ");
+    setting->option->type_name(setting->ValueName());
     if (setting->help.empty()) setting->option->group("");
-    if (setting->is_flag) {
+    if (setting->kind == Kind::kSwitch) {
       setting->option->expected(0, 1)->default_str("true");
-    } else if (!setting->is_list) {
+    } else if (setting->kind != Kind::kList) {
       setting->option->expected(1)->multi_option_policy(CLI::MultiOptionPolicy::TakeLast);
     }
   }
@@ -232,17 +251,20 @@ absl::StatusOr<Settings::Outcome> Settings::Parse(int argc, const char* const* a
   for (const std::string& arg : spelled) args.push_back(arg.c_str());
   try {
     app.parse(argc, args.data());
-  } catch (const CLI::Success& asked) {  // --help, --version
+  } catch (const CLI::CallForHelp&) {
+    std::cout << HelpPage(app, TerminalWidth());
+    return Outcome::kExit;
+  } catch (const CLI::Success& asked) {  // --version
     app.exit(asked, std::cout, std::cerr);
     return Outcome::kExit;
   } catch (const CLI::Error& error) {
-    return absl::InvalidArgumentError(fmt::format("{}; see {} --help", error.what(), program_));
+    return absl::InvalidArgumentError(ExplainError(app, error));
   }
   if (!config_file.empty()) KDB_RETURN_IF_ERROR(ParseFile(config_file));
   for (const auto& setting : settings_) {
     if (setting->option->count() == 0) continue;
     std::vector<std::string> values = setting->from_flags;
-    if (setting->is_flag && values.empty()) values = {"true"};
+    if (setting->kind == Kind::kSwitch && values.empty()) values = {"true"};
     KDB_RETURN_IF_ERROR(Set(*setting, values, "--" + setting->name));
   }
   return Outcome::kRun;
@@ -263,14 +285,16 @@ absl::Status Settings::ParseFile(const std::string& path) {
     const std::string where = fmt::format("{}:{}: {}", path, item.line, item.name);
     const Setting* setting = Find(WithKnownSpelling(item.name));
     if (setting == nullptr) {
-      return absl::InvalidArgumentError(
-          fmt::format("{}: unknown setting; see {} --help", where, program_));
+      std::vector<std::string> names;
+      for (const auto& [name, value] : Values()) names.push_back(name);
+      return absl::InvalidArgumentError(fmt::format("{}: unknown setting{}; see {} --help", where,
+                                                    DidYouMean(item.name, names), program_));
     }
     if (auto [first, inserted] = lines.emplace(setting, item.line); !inserted) {
       return absl::InvalidArgumentError(
           fmt::format("{}: already set in line {}", where, first->second));
     }
-    KDB_RETURN_IF_ERROR(WithContext(where, CheckForm(item, setting->is_list)));
+    KDB_RETURN_IF_ERROR(WithContext(where, CheckForm(item, setting->kind == Kind::kList)));
     if (!std::all_of(item.values.begin(), item.values.end(), IsUtf8)) {
       std::cerr << fmt::format("{}: warning: {}: not UTF-8: the bytes are used unchanged\n",
                                program_, where);

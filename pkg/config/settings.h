@@ -1,6 +1,6 @@
 // A program's settings: flags and the keys of a YAML file, of the same names, checked against their
 // ranges. A flag overrides the file. An unknown or out-of-range setting is an error that names it.
-// Values may be written in the ways that values.h lists.
+// Values may be written in the ways that values.h and ParseSize list.
 #pragma once
 
 #include <chrono>
@@ -56,11 +56,11 @@ class Settings {
 
  private:
   struct Setting;
+  enum class Kind { kText, kSwitch, kNumber, kList, kPercent, kSize, kDuration };
 
   void AddSetting(const std::string& name, const std::string& help,
                   std::function<std::string()> show,
-                  std::function<absl::Status(const std::vector<std::string>&)> set, bool is_list,
-                  bool is_flag);
+                  std::function<absl::Status(const std::vector<std::string>&)> set, Kind kind);
   absl::Status ParseFile(const std::string& path);
   const Setting* Find(const std::string& name) const;
   absl::Status Set(const Setting& setting, const std::vector<std::string>& values,

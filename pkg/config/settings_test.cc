@@ -101,9 +101,20 @@ TEST_F(SettingsTest, ErrorsNameTheSetting) {
   EXPECT_THAT(std::string(Parse({"--threads", "65"}).message()),
               HasSubstr("--threads: 65 is out of range: 1 to 64"));
   EXPECT_THAT(std::string(Parse({"--thread", "6"}).message()), HasSubstr("--thread"));
-  EXPECT_THAT(std::string(Parse({"--cache", "1MB"}).message()), HasSubstr("write 1MiB"));
+  EXPECT_THAT(std::string(Parse({"--cache", "1MX"}).message()), HasSubstr("--cache: a size is"));
   EXPECT_THAT(std::string(Parse({"--format", "xml"}).message()),
               HasSubstr("not one of text, json"));
+}
+
+TEST_F(SettingsTest, SizesTakeTheUnitsOfRedis) {
+  ASSERT_TRUE(Parse({"--cache", "128MB"}).ok());
+  EXPECT_EQ(bound_.cache, 128U << 20);
+}
+
+TEST_F(SettingsTest, ATypoGetsTheNearestName) {
+  EXPECT_THAT(Parse({"--cahce", "1MB"}).ToString(), HasSubstr("did you mean --cache?"));
+  const std::string path = WriteFile("thraeds: 3\n");
+  EXPECT_THAT(Parse({"--config", path.c_str()}).ToString(), HasSubstr("did you mean threads?"));
 }
 
 TEST_F(SettingsTest, AddressesAreChecked) {

@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <charconv>
 #include <optional>
-#include <span>
 
 #include "pkg/base/text.h"
 
@@ -17,19 +16,6 @@ struct Unit {
   std::string_view name;
   uint64_t factor;
 };
-
-constexpr Unit kSizes[] = {{"", 1},
-                           {"b", 1},
-                           {"byte", 1},
-                           {"bytes", 1},
-                           {"ki", 1ull << 10},
-                           {"kib", 1ull << 10},
-                           {"mi", 1ull << 20},
-                           {"mib", 1ull << 20},
-                           {"gi", 1ull << 30},
-                           {"gib", 1ull << 30},
-                           {"ti", 1ull << 40},
-                           {"tib", 1ull << 40}};
 
 constexpr uint64_t kSecond = 1000, kMinute = 60 * kSecond, kHour = 60 * kMinute;
 constexpr Unit kTimes[] = {{"ms", 1},           {"msec", 1},          {"millisecond", 1},
@@ -90,11 +76,12 @@ std::optional<uint64_t> Multiply(std::string_view number, uint64_t factor) {
   decimals.resize(3, '0');
   const std::optional<uint64_t> thousandths = Digits(decimals);
   if (!thousandths.has_value()) return std::nullopt;
-  return value + *thousandths * factor / 1000;
+  if (__builtin_add_overflow(value, *thousandths * factor / 1000, &value)) return std::nullopt;
+  return value;
 }
 
-std::optional<uint64_t> Convert(const Quantity& quantity, std::span<const Unit> units) {
-  for (const Unit& unit : units) {
+std::optional<uint64_t> Convert(const Quantity& quantity) {
+  for (const Unit& unit : kTimes) {
     if (unit.name == Lower(quantity.unit)) return Multiply(quantity.number, unit.factor);
   }
   return std::nullopt;
@@ -139,25 +126,6 @@ absl::StatusOr<uint64_t> ParsePercent(std::string_view text) {
       fmt::format("'{}' is not a percentage: write 85 for 85%", text));
 }
 
-absl::StatusOr<uint64_t> ParseBytes(std::string_view text) {
-  const std::string clean = Clean(text);
-  std::string_view rest = clean;
-  const Quantity quantity = TakeQuantity(&rest);
-  const std::string unit = Lower(quantity.unit);
-  if (std::optional<uint64_t> bytes = Convert(quantity, kSizes); bytes && rest.empty()) {
-    return *bytes;
-  }
-  const bool ambiguous = unit.size() == 1 || (unit.size() == 2 && unit[1] == 'b');
-  if (rest.empty() && !quantity.number.empty() && ambiguous &&
-      std::string_view("kmgt").find(unit[0]) != std::string::npos) {
-    return absl::InvalidArgumentError(
-        fmt::format("'{}' can mean steps of 1000 or of 1024: write {}{}iB", text, quantity.number,
-                    static_cast<char>(unit[0] - 'a' + 'A')));
-  }
-  return absl::InvalidArgumentError(
-      fmt::format("'{}' is not a size: write bytes, or a number with KiB, MiB, GiB or TiB", text));
-}
-
 absl::StatusOr<std::chrono::milliseconds> ParseDuration(std::string_view text) {
   const std::string clean = Clean(text);
   std::string_view rest = clean;
@@ -170,11 +138,11 @@ absl::StatusOr<std::chrono::milliseconds> ParseDuration(std::string_view text) {
           fmt::format("'{0}' has no unit: write {0}s for seconds, or ms, m, h", quantity.number));
     }
     // In systemd's files "M" is a month.
-    std::optional<uint64_t> part = Convert(quantity, kTimes);
+    std::optional<uint64_t> part = Convert(quantity);
     if (!part || quantity.unit == "M" || __builtin_add_overflow(total, *part, &total) ||
         total > kMaxMillis) {
       return absl::InvalidArgumentError(
-          fmt::format("'{}' is not a duration: write a number with ms, s, m or h", text));
+          fmt::format("'{}' is not a duration: write a number with ms, s, m, h or d", text));
     }
   } while (!rest.empty());
   return std::chrono::milliseconds(total);

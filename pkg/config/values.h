@@ -19,8 +19,6 @@ absl::StatusOr<bool> ParseBool(std::string_view text);
 absl::StatusOr<uint64_t> ParseNumber(std::string_view text);
 // "85" or "85%".
 absl::StatusOr<uint64_t> ParsePercent(std::string_view text);
-// "16MiB", "1.5 GiB", or plain bytes. Not "16MB", which some count in steps of 1000.
-absl::StatusOr<uint64_t> ParseBytes(std::string_view text);
 // "50ms", "10 s", "1m30s", "1 hour"; a number without a unit only if it is 0.
 absl::StatusOr<std::chrono::milliseconds> ParseDuration(std::string_view text);
 // The one of `choices` that is meant.

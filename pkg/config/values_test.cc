@@ -3,6 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "pkg/base/size_text.h"
+
 namespace kdb::config {
 namespace {
 
@@ -45,20 +47,22 @@ TEST(ValuesTest, Percentages) {
 TEST(ValuesTest, Sizes) {
   for (const char* text : {"128MiB", "128 MiB", "128mib", "128Mi", "128\u00a0MiB", "0.125GiB",
                            "134217728", "134217728 bytes"}) {
-    EXPECT_EQ(ParseBytes(text).value(), 128U << 20) << text;
+    EXPECT_EQ(ParseSize(text).value(), 128U << 20) << text;
   }
-  EXPECT_EQ(ParseBytes("1.1KiB").value(), 1126U);
-  EXPECT_EQ(ParseBytes("1TiB").value(), 1ULL << 40);
+  EXPECT_EQ(ParseSize("1.1KiB").value(), 1126U);
+  EXPECT_EQ(ParseSize("1TiB").value(), 1ULL << 40);
 }
 
-TEST(ValuesTest, SizesThatSomeCountOtherwiseAreRefused) {
-  EXPECT_EQ(ErrorOf(ParseBytes("128MB")),
-            "'128MB' can mean steps of 1000 or of 1024: write 128MiB");
-  EXPECT_THAT(ErrorOf(ParseBytes("64k")), HasSubstr("write 64KiB"));
-  EXPECT_THAT(ErrorOf(ParseBytes("1.5 gb")), HasSubstr("write 1.5GiB"));
-  for (const char* text : {"", "MiB", "MB", "1.5", "-1MiB", "1MiB2", "1 2MiB", "1,5GiB", "1.2.3GiB",
-                           "1PiB", "16777216TiB", "1x", "1xb"}) {
-    EXPECT_THAT(ErrorOf(ParseBytes(text)), HasSubstr("is not a size: write bytes, or")) << text;
+TEST(ValuesTest, SizesCountAsInRedis) {
+  EXPECT_EQ(ParseSize("128MB").value(), 128U << 20);
+  EXPECT_EQ(ParseSize("64k").value(), 64'000U);
+  EXPECT_EQ(ParseSize("1.5 gb").value(), 1536U << 20);
+  EXPECT_EQ(ParseSize("1PiB").value(), 1ULL << 50);
+  EXPECT_EQ(ParseSize("1 byte").value(), 1U);
+  EXPECT_EQ(ParseSize("1.5").value(), 2U);
+  for (const char* text : {"", "MiB", "MB", "-1MiB", "1MiB2", "1 2MiB", "1,5GiB", "1.2.3GiB",
+                           "16777216TiB", "1x", "1xb"}) {
+    EXPECT_THAT(ErrorOf(ParseSize(text)), HasSubstr("a size ")) << text;
   }
 }
 
@@ -76,7 +80,7 @@ TEST(ValuesTest, Durations) {
 TEST(ValuesTest, DurationsThatAreNotClearAreRefused) {
   EXPECT_EQ(ErrorOf(ParseDuration("10")), "'10' has no unit: write 10s for seconds, or ms, m, h");
   for (const char* text : {"", "s", "1M", "1.5ms", "0.0001s", "1,5s", "10s5", "-1s", "10us", "1x",
-                           "99999999999999999999s", "9999999999999h"}) {
+                           "99999999999999999999s", "9999999999999h", "18446744073709551.9s"}) {
     EXPECT_THAT(ErrorOf(ParseDuration(text)), HasSubstr("is not a duration: write a number with"))
         << text;
   }

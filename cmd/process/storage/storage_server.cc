@@ -25,16 +25,19 @@ void AddSettings(const StorageProgram& program, config::Settings& s, LogSettings
         config::IsListenAddress);
   AddTlsSettings(s, tls);
   program.add_settings(s);
-  s.AddDuration("tick", &raft.tick, "Raft's unit of time", milliseconds(5), milliseconds(10'000));
-  s.AddBytes("segment-size", &raft.wal.segment_bytes, "Size of a segment of the raft log", 1 << 20,
+  s.AddDuration("tick", &raft.tick,
+                "Raft's unit of time. An election starts after 10 to 20 ticks without a leader",
+                milliseconds(5), milliseconds(10'000));
+  s.AddBytes("segment-size", &raft.wal.segment_bytes, "Size of one file of the Raft log", 1 << 20,
              1 << 30);
   s.AddDuration("fsync-stall", &raft.fsync_stall,
                 "A leader steps down if an fsync takes longer than this", milliseconds(50),
                 milliseconds(60'000));
   s.Add("accept-data-loss", &raft.accept_data_loss,
-        "The only member of a group starts although its raft log has lost its end");
+        "Start a group's only member although the end of its Raft log is lost. Set it for one "
+        "start only");
   s.AddDuration("hash-check", &server.hash_check.every,
-                "How often replicas compare their states; 0s: never", milliseconds(0),
+                "How often replicas compare hashes of their data; 0s: never", milliseconds(0),
                 milliseconds(7 * 24 * 3600 * 1000));
   AddLogSettings(s, log);
 }
