@@ -7,6 +7,7 @@
 #include "cmd/process/proxy_sizes.h"
 #include "cmd/process/settings_metric.h"
 #include "cmd/process/tls_files.h"
+#include "pkg/acl/disabled_commands.h"
 #include "pkg/base/random.h"
 #include "pkg/base/status.h"
 #include "pkg/config/addresses.h"
@@ -24,6 +25,7 @@ constexpr char kProgram[] = "kdb-proxy";
 struct Flags {
   proxy::ProxyOptions proxy;
   std::string admin_listen = "127.0.0.1:9079";
+  std::string disabled_commands;
   milliseconds drain{10'000};
   process::LogSettings log;
   process::TlsSettings tls;
@@ -45,27 +47,37 @@ void AddSettings(config::Settings& s, Flags* f) {
   s.Add("cluster", &f->proxy.cluster_id,
         "Cluster id; empty: taken from the first catalog received");
   s.AddChoice("redis-mode", &f->proxy.redis_mode,
-              "With cluster, clients of Redis Cluster see one node that owns all slots",
+              "Mode that clients see (in cluster mode, one node owns all slots)",
               {"standalone", "cluster"});
   s.Add("cluster-announce", &f->proxy.cluster_announce,
-        "host:port of that node; empty: the address of the client's connection",
+        "host:port that Redis Cluster clients should connect to; empty: the address of the "
+        "client's connection",
         [](const std::string& text) {
           return text.empty() ? absl::OkStatus() : config::IsPeerAddress(text);
         });
-  s.Add("io-threads", &f->proxy.io_threads, "Threads that serve clients", 1, 256);
+  s.Add("io-threads", &f->proxy.io_threads, "Maximum number of threads that serve clients", 1, 256);
   s.Add("password-file", &f->proxy.password_file,
-        "File with one password per line, reloaded when it changes; empty: no password");
+        "File with the default user's passwords, one per line, reloaded when it changes; empty: no "
+        "password");
+  s.Add("disable-commands", &f->disabled_commands,
+        "Commands that no user may run, even in transactions and scripts, comma-separated, as in "
+        "FLUSHALL,FLUSHDB. Clients get -NOPERM",
+        [](const std::string& text) { return acl::ParseDisabledCommands(text).status(); });
   process::AddClientTlsSettings(s, &f->client_tls);
   process::AddTlsSettings(s, &f->tls);
-  s.AddDuration("deadline", &f->proxy.deadline, "Time limit for a command", milliseconds(100),
-                milliseconds(600'000));
+  s.AddDuration("deadline", &f->proxy.deadline,
+                "Time limit for a command. The reply is then -TIMEOUT, or -UNKNOWN if the command "
+                "may have run",
+                milliseconds(100), milliseconds(600'000));
   s.Add("strict-order", &f->proxy.strict_order,
-        "Order all commands of a connection, also those on different slots");
+        "Run all pipelined commands of a connection in order, even on different slots. Each change "
+        "of shard group then costs a round trip");
   s.Add("atomic-multi-key", &f->proxy.atomic_multi_key,
-        "Keep MSET, DEL, MGET and their like atomic across shard groups");
+        "Keep MSET, DEL, UNLINK, MGET and EXISTS atomic across shard groups; false: faster, but "
+        "atomic only within each group");
   s.Add("max-clients", &f->proxy.max_clients, "Maximum number of client connections", 1, 1'000'000);
-  s.AddBytes("max-bulk", &f->proxy.max_bulk_bytes, "Largest argument", 1 << 10,
-             wire::kMaxRequestBytes);
+  s.AddBytes("max-bulk", &f->proxy.max_bulk_bytes, "Largest argument of a command, such as a value",
+             1 << 10, wire::kMaxRequestBytes);
   s.AddBytes("max-request", &f->proxy.max_request_bytes, "Largest command with all its arguments",
              1 << 10, wire::kMaxRequestBytes);
   s.AddBytes("max-key", &f->proxy.max_key_bytes,
@@ -110,6 +122,8 @@ absl::Status Run(int argc, char** argv) {
     return absl::InvalidArgumentError(
         "--meta or --kv is required: the proxy loads the catalog from these servers");
   }
+  KDB_ASSIGN_OR_RETURN(options.disabled_commands,
+                       acl::ParseDisabledCommands(flags.disabled_commands));
   options.version = process::kVersion;
   if (!flags.log.instance.empty()) options.name = flags.log.instance;
 

@@ -42,7 +42,8 @@ ProxyServer::ProxyServer(const ProxyOptions& options, const Clock& clock, Random
       registry_(metrics),
       logger_(std::move(logger)),
       passwords_(options.password_file, logger_),
-      users_(passwords_, logger_, [this] { OnUsersChanged(); }),
+      users_(
+          passwords_, logger_, [this] { OnUsersChanged(); }, options_.disabled_commands),
       denials_(clock, metrics, logger_),
       metrics_(metrics),
       feed_(options.name, clock_, options.tls),

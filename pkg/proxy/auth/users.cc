@@ -2,25 +2,28 @@
 
 #include <utility>
 
+#include "pkg/acl/disabled_commands.h"
 #include "pkg/base/check.h"
 
 namespace kdb::proxy {
 namespace {
 
-AccountPtr NewBuiltInAccount() {
-  auto account = std::make_shared<Account>();
-  account->name = acl::kDefaultUser;
-  account->user = *acl::User::Parse("on ~* &* +@all");
-  return account;
+catalog::User BuiltInUser() {
+  catalog::User user;
+  user.set_name(acl::kDefaultUser);
+  user.set_rules("on ~* &* +@all");
+  return user;
 }
 
 }  // namespace
 
-Users::Users(const Passwords& passwords, obs::Logger logger, std::function<void()> on_change)
+Users::Users(const Passwords& passwords, obs::Logger logger, std::function<void()> on_change,
+             std::vector<std::string> disabled)
     : passwords_(passwords),
       logger_(std::move(logger)),
       on_change_(std::move(on_change)),
-      built_in_(NewBuiltInAccount()),
+      disabled_(std::move(disabled)),
+      built_in_(NewAccount(BuiltInUser())),
       table_{{acl::kDefaultUser, built_in_}} {}
 
 AccountPtr Users::NewAccount(const catalog::User& stored) const {
@@ -30,10 +33,14 @@ AccountPtr Users::NewAccount(const catalog::User& stored) const {
   account->created = stored.created();
   absl::StatusOr<acl::User> user = acl::User::Parse(stored.rules(), acl::Source::kStored);
   if (user.ok()) {
+    account->defined = *std::move(user);
+    user = acl::WithoutCommands(account->defined, disabled_);
+  }
+  if (user.ok()) {
     account->user = *std::move(user);
   } else {
-    logger_->error("user {} is off at this proxy, which cannot parse its rules: {}", stored.name(),
-                   std::string(user.status().message()));
+    logger_->error("user {} is disabled on this proxy, which cannot parse the user's rules: {}",
+                   stored.name(), std::string(user.status().message()));
   }
   if (!account->user.unrestricted()) {
     account->restrictions =
@@ -76,8 +83,8 @@ std::vector<AccountPtr> Users::All() const {
 }
 
 acl::User Users::Definition(const Account& account) const {
-  if (!account.built_in()) return account.user;
-  std::string rules = account.user.Text() + (passwords_.required() ? "" : " nopass");
+  if (!account.built_in()) return account.defined;
+  std::string rules = account.defined.Text() + (passwords_.required() ? "" : " nopass");
   for (const std::string& hash : passwords_.Hashes()) rules += " #" + hash;
   absl::StatusOr<acl::User> user = acl::User::Parse(rules, acl::Source::kStored);
   KDB_CHECK(user.ok());

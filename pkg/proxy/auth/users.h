@@ -21,7 +21,8 @@ namespace kdb::proxy {
 // One version of a user.
 struct Account {
   std::string name;
-  acl::User user;
+  acl::User user;        // without the commands that this proxy disables
+  acl::User defined;     // as ACL LIST shows it
   uint64_t version = 0;  // these two are as in catalog::User
   uint64_t created = 0;
   // wire::Op::user for its scripts. Null: the user has all rights, and nothing needs a check.
@@ -50,7 +51,9 @@ class Users {
   using List = google::protobuf::RepeatedPtrField<catalog::User>;
 
   // `passwords` outlives it. `on_change` is called after each change, on the thread that made it.
-  Users(const Passwords& passwords, obs::Logger logger, std::function<void()> on_change);
+  // No user may run the `disabled` commands, which come from acl::ParseDisabledCommands.
+  Users(const Passwords& passwords, obs::Logger logger, std::function<void()> on_change,
+        std::vector<std::string> disabled = {});
 
   // Takes the users of a catalog, unless it has those of a newer one.
   void Set(const List& users, uint64_t catalog_version);
@@ -82,6 +85,7 @@ class Users {
   const Passwords& passwords_;
   const obs::Logger logger_;
   const std::function<void()> on_change_;
+  const std::vector<std::string> disabled_;
   const AccountPtr built_in_;
   std::atomic<uint64_t> generation_ = 0;
 

@@ -102,6 +102,26 @@ TEST(ScanPrefixTest, AllKeysOfTheRangeHaveIt) {
   EXPECT_EQ(prefix("a\xff", "b"), "a\xff");
 }
 
+TEST_F(ProxyUsersTest, NoUserRunsADisabledCommand) {
+  options_.disabled_commands = {"flushall"};
+  shard_.SetUser("app", "on >secret ~* +@all (+flushall)");
+  Start();
+  Client client(server_->port());
+  Expect(client, "FLUSHALL",
+         "-NOPERM User default has no permissions to run the 'flushall' command\r\n");
+  Expect(client, "AUTH app secret", "+OK\r\n");
+  Expect(client, "MULTI", "+OK\r\n");
+  Expect(client, "FLUSHALL",
+         "-NOPERM User app has no permissions to run the 'flushall' command\r\n");
+}
+
+TEST(UsersTest, DisabledCommandsBindScriptsButAreNeverStored) {
+  const Passwords none("", obs::NullLogger());
+  const Users users(none, obs::NullLogger(), [] {}, {"flushall"});
+  EXPECT_EQ(*users.Find("default")->restrictions, "default ~* &* +@all -flushall");
+  EXPECT_TRUE(users.BuiltInDefinition().unrestricted());
+}
+
 TEST(UsersTest, AnOlderCatalogChangesNothing) {
   const Passwords none("", obs::NullLogger());
   int changes = 0;
