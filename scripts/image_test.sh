@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# image_test.sh IMAGE: runs the image as docs/docker.md says, and checks what it promises. Needs redis-cli.
+# image_test.sh IMAGE: runs the image as docs/linux.md says, and checks what it promises. Needs redis-cli.
 set -euo pipefail
 image=$1
 name=kdb-image-test-$$-$RANDOM
@@ -82,7 +82,7 @@ expect "with the password" "$(REDISCLI_AUTH=s3cret redis set job 1)" OK
 start "${bitnami[@]}"
 expect "in a new container" "$(REDISCLI_AUTH=s3cret redis get job)" 1
 expect "health on that volume" "$(docker exec "$name" kdbctl health)" healthy
-expect "the log" "$(docker logs "$name")" '*REDIS_DISABLE_COMMANDS has no effect*'
+expect "a disabled command" "$(REDISCLI_AUTH=s3cret redis flushall)" 'NOPERM*'
 
 echo "image test: what would lose data or leave the port open"
 expect "a volume at a wrong path" "$(refusal --volume "$name-wrong:/redis" "$image")" '*pass --dir /redis;*'

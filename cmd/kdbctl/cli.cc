@@ -3,10 +3,13 @@
 #include <filesystem>
 #include <iostream>
 #include <iterator>
+#include <nlohmann/json.hpp>
 
 #include "cmd/kdbctl/validators.h"
 #include "cmd/process/process.h"
 #include "pkg/base/status.h"
+#include "pkg/base/text.h"
+#include "pkg/config/command_line.h"
 #include "pkg/config/values.h"
 #include "pkg/ctl/compare.h"
 #include "pkg/ctl/moves/rebalance_plan.h"
@@ -26,48 +29,60 @@ std::string OwnDirectory() {
 
 Cli::Cli(CLI::App& app) {
   app.require_subcommand(1);
-  app.add_option("--meta", meta_,
-                 "host:port of meta servers, comma-separated (default: those of kdbctl demo)")
+  app.add_option("--meta", meta_, "Meta servers, comma-separated; by default, those of kdbctl demo")
       ->delimiter(',')
       ->transform(kAddresses)
       ->envname("KDB_META");
-  app.add_option("--proxy", proxy_, "host:port of a proxy's KV API")
+  app.add_option("--proxy", proxy_, "A proxy's KV API (the proxy's kv-listen)")
       ->transform(kAddresses)
       ->envname("KDB_PROXY")
       ->capture_default_str();
-  app.add_option("--user", user_, "User for get, put, del and scan (sent as metadata kdb-user)")
-      ->envname("KDB_USER");
-  app.add_option("--password", password_,
-                 "Proxy password for get, put, del and scan (sent as metadata kdb-password)")
-      ->envname("KDB_PASSWORD");
-  app.add_option("-o,--output", output_, "text or json")
-      ->transform(CLI::IsMember({"text", "json"}, CLI::ignore_case));
-  timeout_ =
-      app.add_option("--timeout", timeout_s_,
-                     "Timeout in seconds; if not set, kdbctl also gives up on servers that "
-                     "are unreachable for 5 seconds, and waits for moves and compare without a "
-                     "limit")
-          ->check(CLI::Range(1, 3600))
-          ->transform(CountOf(std::chrono::seconds(1)))
-          ->capture_default_str();
+  app.add_option("--user", user_, "User to log in as")->envname("KDB_USER");
+  app.add_option("--password", password_, "The user's password")->envname("KDB_PASSWORD");
+  AddOutputOptions(app);
+  timeout_ = app.add_option(
+      "--timeout", timeout_s_,
+      "Time limit, in seconds or as in 2m. If not set, kdbctl gives up on unreachable servers "
+      "after 5 seconds, and waits without a limit for slot migrations and compare");
+  config::AcceptDuration(timeout_)->check(CLI::Range(1, 3600))->capture_default_str();
   AddTlsOptions(app);
-  AddStandalone(app);
-  AddDemo(app);
-  AddCerts(app);
-  AddShard(app);
-  AddScaling(app);
-  AddBalance(app);
-  AddMembers(app);
-  AddLeadership(app);
+  // The help lists the commands in this order.
   AddMaintenance(app);
   AddTop(app);
   AddCompare(app);
-  AddRecover(app);
-  AddRescue(app);
   AddReport(app);
+  AddStandalone(app);
+  AddDemo(app);
+  AddCerts(app);
+  AddMembers(app);
+  AddLeadership(app);
+  AddShard(app);
+  AddScaling(app);
+  AddBalance(app);
   AddUsers(app);
   AddDatabases(app);
+  AddRecover(app);
+  AddRescue(app);
   AddKv(app);
+  CompleteHelp(app);
+}
+
+void Cli::AddOutputOptions(CLI::App& app) {
+  app.add_option("-o,--output", output_, "Output format")
+      ->transform(CLI::IsMember({"text", "json"}, CLI::ignore_case));
+  app.add_flag_callback(
+      "--json", [this] { output_ = "json"; }, "The same as -o json");
+}
+
+absl::Status Cli::PrintResult(const absl::StatusOr<std::string>& text) const {
+  KDB_RETURN_IF_ERROR(text.status());
+  if (output_ == "json") {
+    const nlohmann::json json{{"ok", true}, {"message", Trim(*text)}};
+    std::cout << json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) << '\n';
+  } else {
+    std::cout << *text;
+  }
+  return absl::OkStatus();
 }
 
 absl::Status Cli::Run() {
@@ -98,9 +113,11 @@ void Cli::AddStandalone(CLI::App& app) {
       })
       ->fallthrough(false)
       ->prefix_command();
-  CLI::App* health = Command(app, "health", "Check that a standalone could serve a write",
-                             [this] { return ctl::RunHealth(health_dir_, if_running_); });
-  health->add_option("--dir", health_dir_, "Its directory; needed only if several run");
+  CLI::App* health =
+      Command(app, "health", "Check that a standalone node can serve writes",
+              [this] { return PrintResult(ctl::RunHealth(health_dir_, if_running_)); });
+  health->add_option("--dir", health_dir_,
+                     "The node's data directory; needed only if several nodes run");
   health->add_flag("--if-running", if_running_, "Succeed if no standalone runs on this machine");
 }
 
@@ -130,25 +147,29 @@ void Cli::AddDemo(CLI::App& app) {
                    "Transcript to run; it must join the group and move the slots itself");
   demo->add_flag("--check", demo_.check,
                  "Stop after the script; exit code 0 only if its output matched");
-  demo->add_option("--binaries", demo_.binaries, "Directory of the server programs")
-      ->capture_default_str();
+  demo->add_option("--binaries", demo_.binaries,
+                   "Directory of the server programs (default: kdbctl's directory)");
   demo->add_option("--kv-flag", demo_.kv_flags,
                    "Extra argument for every kv server; may be repeated");
-  demo->add_option("--meta-flag", demo_.meta_flags, "The same for every meta server");
-  demo->add_option("--proxy-flag", demo_.proxy_flags, "The same for every proxy");
+  demo->add_option("--meta-flag", demo_.meta_flags, "Like --kv-flag, for every meta server");
+  demo->add_option("--proxy-flag", demo_.proxy_flags, "Like --kv-flag, for every proxy");
 }
 
 void Cli::AddShard(CLI::App& app) {
-  CLI::App* shard = app.add_subcommand("shard", "Shard groups and slots");
+  CLI::App* shard = app.add_subcommand("shard", "Add and retire shard groups, and assign slots");
   shard->require_subcommand(1);
   shard->fallthrough();
   AddClusterOption(*shard);
   Command(*shard, "query", "List groups, members and slots",
           [this] { return ctl::Cluster(ClusterOptions()).Query(); });
-  CLI::App* join = Command(*shard, "join", "Form a group from servers", [this] {
-    return ctl::Cluster(ClusterOptions()).Join(gid_, CLI::detail::split(servers_, ','));
-  });
-  join->add_option("gid", gid_, "Group")->required();
+  CLI::App* join =
+      Command(*shard, "join",
+              "Add a shard group of empty kv servers. The group owns no slots until rebalance or "
+              "shard move",
+              [this] {
+                return ctl::Cluster(ClusterOptions()).Join(gid_, CLI::detail::split(servers_, ','));
+              });
+  join->add_option("gid", gid_, "Group id")->required();
   join->add_option("servers", servers_, "host:port, comma-separated")
       ->required()
       ->transform(kAddresses);
@@ -156,18 +177,19 @@ void Cli::AddShard(CLI::App& app) {
       Command(*shard, "register", "Register the servers of a group without joining it", [this] {
         return ctl::Cluster(ClusterOptions()).Register(gid_, CLI::detail::split(servers_, ','));
       });
-  add->add_option("gid", gid_, "Group")->required();
+  add->add_option("gid", gid_, "Group id")->required();
   add->add_option("servers", servers_, "host:port, comma-separated")
       ->required()
       ->transform(kAddresses);
-  CLI::App* leave =
-      Command(*shard, "leave", "Retire a group that owns no slots; rebalance --groups empties one",
-              [this] { return ctl::Cluster(ClusterOptions()).Leave(gid_); });
-  leave->add_option("gid", gid_, "Group")->required()->transform(kShardGroup);
+  CLI::App* leave = Command(
+      *shard, "leave",
+      "Permanently retire a group that owns no slots. To empty a group, use rebalance --groups",
+      [this] { return ctl::Cluster(ClusterOptions()).Leave(gid_); });
+  leave->add_option("gid", gid_, "Group id")->required()->transform(kShardGroup);
   CLI::App* move =
-      Command(*shard, "move", "Give slots to a group, with their keys, and wait until it owns them",
+      Command(*shard, "move", "Migrate slots and their keys to a group, and wait for the end",
               [this] { return Moves().Move(gid_, CLI::detail::join(ItemsOf(slots_), ",")); });
-  move->add_option("gid", gid_, "Group")->required()->transform(kShardGroup);
+  move->add_option("gid", gid_, "Group id")->required()->transform(kShardGroup);
   move->add_option("slots", slots_, "0-1023, or a list 1,5,9-20")->required();
   AddNoWaitFlag(*move);
   move->add_flag("--pin", move_args_.pin,
@@ -179,33 +201,37 @@ void Cli::AddShard(CLI::App& app) {
 }
 
 void Cli::AddNoWaitFlag(CLI::App& command) {
-  command.add_flag("--no-wait", move_args_.no_wait,
-                   "Return when the moves have started; kdbctl moves follows them");
+  command.add_flag(
+      "--no-wait", move_args_.no_wait,
+      "Return once the slot migrations have started; kdbctl moves shows their progress");
 }
 
 void Cli::AddScaling(CLI::App& app) {
   CLI::App* rebalance =
-      Command(app, "rebalance", "Spread the slots over groups by size and load, moving little",
+      Command(app, "rebalance",
+              "Spread the slots over groups by size and load. The plan migrates little data",
               [this] { return Rebalance(); });
   AddClusterOption(*rebalance);
   listed_groups_ = rebalance->add_option(
       "--groups", groups_,
-      "Ids of the groups, as in 1,2,3; not their number. A group that is left out is emptied and "
-      "retired for good (default: all joined groups that are not leaving)");
+      "Ids of the groups to keep, as in 1,2,3; not a count. Any other group is emptied and "
+      "permanently retired (default: all joined groups that are not leaving)");
   rebalance->add_flag("--dry-run", move_args_.dry_run,
                       "Change nothing; show the plan, each group's bytes and load, and the "
-                      "commands whose keys lay in several slots");
+                      "commands whose keys were in several slots");
   AddNoWaitFlag(*rebalance);
   AddClusterOption(*Command(app, "rounds",
-                            "Show which keys make commands cross groups, and so where a tag pays",
+                            "Show the keys that cause cross-shard transactions. A hash tag can "
+                            "keep such keys in one group",
                             [this] { return Moves().ListRounds(); }));
-  CLI::App* moves = app.add_subcommand("moves", "Show the moves under way, and what they wait for");
+  CLI::App* moves = app.add_subcommand("moves", "Show or cancel slot migrations");
   moves->fallthrough();
   AddClusterOption(*moves);
-  CLI::App* cancel =
-      Command(*moves, "cancel", "Cancel moves; slots that have moved stay with their new group",
-              [this] { return Moves().Cancel(plan_); });
-  cancel->add_option("plan", plan_, "Plan, as shown by moves; omitted: all")->transform(kDecimal);
+  CLI::App* cancel = Command(
+      *moves, "cancel", "Cancel slot migrations. Slots that have moved stay with their new group",
+      [this] { return Moves().Cancel(plan_); });
+  cancel->add_option("plan", plan_, "Plan id, as shown by kdbctl moves; omitted: all")
+      ->transform(kDecimal);
   moves->callback([this, cancel] {
     if (!cancel->parsed()) action_ = [this] { return Moves().List(); };
   });
@@ -214,7 +240,7 @@ void Cli::AddScaling(CLI::App& app) {
 CLI::App* Cli::AddMemberCommand(CLI::App& member, const std::string& name, const std::string& help,
                                 Action action) {
   CLI::App* command = Command(member, name, help, std::move(action));
-  command->add_option("gid", gid_, "Group; 0: meta")->required();
+  command->add_option("gid", gid_, "Group id; 0: meta")->required();
   return command;
 }
 
@@ -225,27 +251,27 @@ void Cli::AddMembers(CLI::App& app) {
       "directory: after a wipe, the server is a new member, even at the same address";
   CLI::App* member =
       app.add_subcommand("member",
-                         "Show and change the members of a group. The group's leader makes one "
-                         "change at a time; calls can be repeated safely");
+                         "List, add, replace or remove the members of a group. The group's leader "
+                         "makes one change at a time; calls can be repeated safely");
   member->require_subcommand(1);
   member->fallthrough();
   member
       ->add_option("--server", member_args_.server,
-                   "host:port of a member of the group, to contact instead of meta")
+                   "A member of the group, to contact instead of meta")
       ->transform(kAddresses);
   AddClusterOption(*member);
   CLI::App* list = Command(*member, "list", "Show members as seen by their leader", [this] {
     return listed_group_->count() > 0 ? Members().List(gid_) : Members().ListAll();
   });
-  listed_group_ = list->add_option("gid", gid_, "Group; 0: meta; omitted: all groups");
+  listed_group_ = list->add_option("gid", gid_, "Group id; 0: meta; omitted: all groups");
   CLI::App* add = AddMemberCommand(
       *member, "add", "Add a server as a learner; it becomes a voter once it has caught up",
       [this] { return Members().Add(gid_, address_); });
   add->add_option("server", address_, kNewServer)->required()->transform(kAddresses);
   CLI::App* replace =
       AddMemberCommand(*member, "replace",
-                       "Replace a dead, damaged or wiped member: add a server as a learner, which "
-                       "takes the member's place in one step once it has caught up",
+                       "Replace a dead, damaged or wiped member. The new server joins as a "
+                       "learner, and takes the member's place once it has caught up",
                        [this] { return Members().Replace(gid_, member_, address_); });
   replace->add_option("member", member_, kMember)->required();
   replace->add_option("server", address_, kNewServer)->required()->transform(kAddresses);
@@ -272,27 +298,26 @@ void Cli::AddLeadership(CLI::App& app) {
   CLI::App* transfer =
       Command(app, "transfer-leader", "Transfer leadership of a group to a member",
               [this] { return ctl::Cluster(ClusterOptions()).TransferLeader(gid_, member_); });
-  CLI::App* cordon =
-      Command(app, "cordon",
-              "Keep a member from leading its group, for example before a planned restart. It "
-              "hands leadership over, and leads only while no other member can",
-              [this] { return Cordon(); });
+  CLI::App* cordon = Command(app, "cordon",
+                             "Keep a member from leading, as before a planned restart. The member "
+                             "hands leadership over, and leads only while no other member can",
+                             [this] { return Cordon(); });
   cordon
       ->add_option("--ttl", cordon_ttl_,
                    "Duration of the cordon from now; repeat the command to extend it")
       ->capture_default_str();
   CLI::App* uncordon =
-      Command(app, "uncordon", "Let a member lead again", [this] { return Uncordon(); });
+      Command(app, "uncordon", "Let a cordoned member lead again", [this] { return Uncordon(); });
   for (CLI::App* command : {transfer, cordon, uncordon}) {
     AddClusterOption(*command);
-    command->add_option("gid", gid_, "Group; 0: meta")->required();
+    command->add_option("gid", gid_, "Group id; 0: meta")->required();
     command->add_option("member", member_, "Member id, as shown by status")->required();
   }
 }
 
 void Cli::AddMaintenance(CLI::App& app) {
   AddClusterOption(*Command(app, "status",
-                            "Show groups, members, leader, term, lag, slots, keys, bytes, moves",
+                            "Show each group's members, leader, lag and size, and any problems",
                             [this] { return ctl::Cluster(ClusterOptions()).Status(); }));
   CLI::App* bootstrap =
       Command(app, "bootstrap", "Form the meta group from servers; done once per cluster", [this] {
@@ -301,27 +326,27 @@ void Cli::AddMaintenance(CLI::App& app) {
   bootstrap->add_option("servers", servers_, "host:port of all meta servers, comma-separated")
       ->required()
       ->transform(kAddresses);
-  CLI::App* level = Command(app, "log-level", "Change a server's log level", [this] {
-    return ctl::Cluster(ClusterOptions()).SetLogLevel(address_, level_);
-  });
+  CLI::App* level =
+      Command(app, "log-level", "Change the log level of a running kv or meta server",
+              [this] { return ctl::Cluster(ClusterOptions()).SetLogLevel(address_, level_); });
   AddClusterOption(*level);
   level->add_option("server", address_, "host:port of the server's gRPC port")
       ->required()
       ->transform(kAddresses);
-  level->add_option("level", level_, "Log level")
+  level->add_option("level", level_, "trace, debug, info, warn or error")
       ->required()
       ->transform(CLI::IsMember({"trace", "debug", "info", "warn", "error"}, CLI::ignore_case));
 }
 
 void Cli::AddTop(CLI::App& app) {
   CLI::App* top =
-      Command(app, "top", "Show the size and load of groups, databases and slots, and hot keys",
+      Command(app, "top", "Show hot keys, and the size and load of groups, databases and slots",
               [this] { return ctl::RunTop(ClusterOptions(), top_, terminal_); });
   AddClusterOption(*top);
   top->add_flag("--once", top_.once, "Print one page, as with -o json or in a pipe");
-  top->add_option("--interval", top_.interval_s, "Seconds between two pages")
+  config::AcceptDuration(top->add_option("--interval", top_.interval_s,
+                                         "Time between refreshes, in seconds or as in 1m"))
       ->check(CLI::Range(1, 3600))
-      ->transform(CountOf(std::chrono::seconds(1)))
       ->capture_default_str();
   top->add_option("--rows", top_.rows, "Maximum number of slots, and of hot keys")
       ->check(CLI::Range(1, 1024))
@@ -330,27 +355,26 @@ void Cli::AddTop(CLI::App& app) {
 }
 
 void Cli::AddCompare(CLI::App& app) {
-  CLI::App* compare = Command(
-      app, "compare",
-      "Have the replicas hash their data at one log entry, and show which differ. It only reports, "
-      "and stops no member",
-      [this] {
-        ctl::CompareArgs args;
-        if (compared_group_->count() > 0) args.gid = gid_;
-        if (timeout_->count() > 0) args.limit = std::chrono::seconds(timeout_s_);
-        return ctl::CompareReplicas(ClusterOptions(), args);
-      });
+  CLI::App* compare = Command(app, "compare",
+                              "Check that the replicas of a group have the same data. This command "
+                              "only reports, and stops no member",
+                              [this] {
+                                ctl::CompareArgs args;
+                                if (compared_group_->count() > 0) args.gid = gid_;
+                                if (timeout_->count() > 0)
+                                  args.limit = std::chrono::seconds(timeout_s_);
+                                return ctl::CompareReplicas(ClusterOptions(), args);
+                              });
   AddClusterOption(*compare);
-  compared_group_ =
-      compare->add_option("gid", gid_, "Group; 0: meta; omitted: all groups")->transform(kDecimal);
+  compared_group_ = compare->add_option("gid", gid_, "Group id; 0: meta; omitted: all groups")
+                        ->transform(kDecimal);
 }
 
 void Cli::AddReport(CLI::App& app) {
   report_.version = process::kVersion;
   CLI::App* report = Command(
       app, "report",
-      "Write status, settings and metrics into one archive for a bug report, without secrets",
-      [this] {
+      "Collect status, settings and metrics for a bug report. The archive has no secrets", [this] {
         report_.admin = config::SplitList(admin_);
         return ctl::RunReport(ClusterOptions(), report_, terminal_);
       });
@@ -368,26 +392,32 @@ void Cli::AddReport(CLI::App& app) {
 }
 
 void Cli::AddUsers(CLI::App& app) {
-  CLI::App* user = app.add_subcommand("user", "Show and change users at meta, without a proxy");
+  CLI::App* user = app.add_subcommand(
+      "user",
+      "List, change or import ACL users. These commands talk to meta, so they need no proxy");
   user->require_subcommand(1);
   user->fallthrough();
   AddClusterOption(*user);
-  Command(*user, "list", "List users and their rules, without the hashes of passwords",
+  Command(*user, "list", "List users and their rules, without password hashes",
           [this] { return ctl::UserCommands(ClusterOptions()).List(); });
   CLI::App* set = Command(*user, "set", "Create or change a user, as ACL SETUSER does",
                           [this] { return SetUser(); });
-  CLI::App* remove =
-      Command(*user, "delete", "Delete a user; default goes back to the proxies' password-file",
-              [this] { return ctl::UserCommands(ClusterOptions()).Delete(user_name_); });
-  for (CLI::App* command : {set, remove}) command->add_option("name", user_name_)->required();
+  CLI::App* remove = Command(
+      *user, "delete", "Delete a user. The user default returns to the proxies' password-file",
+      [this] { return ctl::UserCommands(ClusterOptions()).Delete(user_name_); });
+  for (CLI::App* command : {set, remove})
+    command->add_option("name", user_name_, "User name")->required();
   set->add_option("rules", user_rules_,
                   "Rules in one pair of quotes, as in 'on >secret ~app:* +@all -@dangerous'; "
                   "-: read them from standard input")
       ->required();
-  CLI::App* import = Command(
-      *user, "import", "Take the users of an ACL file or of ACL LIST, from Redis or Valkey",
-      [this] { return ctl::UserCommands(ClusterOptions()).Import(users_file_, users_dry_run_); });
-  import->add_option("file", users_file_, "-: read standard input")->required();
+  CLI::App* import = Command(*user, "import", "Import users from Redis or Valkey", [this] {
+    return ctl::UserCommands(ClusterOptions()).Import(users_file_, users_dry_run_);
+  });
+  import
+      ->add_option("file", users_file_,
+                   "An ACL file, or the output of ACL LIST; -: read standard input")
+      ->required();
   import->add_flag("--dry-run", users_dry_run_, "Check the file, and change nothing");
 }
 
@@ -399,15 +429,17 @@ absl::Status Cli::SetUser() const {
 
 void Cli::AddKv(CLI::App& app) {
   CLI::App* get = Command(app, "get", "Print a key's value", [this] { return Kv().Get(key_); });
-  get->add_option("key", key_)->required();
+  get->add_option("key", key_, "Key in database 0")->required();
   CLI::App* put = Command(app, "put", "Set a key",
                           [this] { return Kv().Put(key_, value_, static_cast<int64_t>(ttl_ms_)); });
-  put->add_option("key", key_)->required();
-  put->add_option("value", value_)->required();
-  put->add_option("--ttl-ms", ttl_ms_, "Time until the key expires, in milliseconds")
-      ->transform(CountOf(std::chrono::milliseconds(1)));
+  put->add_option("key", key_, "Key in database 0")->required();
+  put->add_option("value", value_, "String to store")->required();
+  config::AcceptDuration(
+      put->add_option("--ttl-ms", ttl_ms_,
+                      "Time until the key expires, in milliseconds or as in 10m"),
+      std::chrono::milliseconds(1));
   CLI::App* del = Command(app, "del", "Delete a key", [this] { return Kv().Delete(key_); });
-  del->add_option("key", key_)->required();
+  del->add_option("key", key_, "Key in database 0")->required();
   CLI::App* scan = Command(app, "scan", "Print keys and values in key order",
                            [this] { return Kv().Scan(scan_); });
   scan->add_option("--start", scan_.start, "First key");

@@ -26,6 +26,9 @@ namespace kdb {
 // The directory of this program, where the servers' programs are, too.
 std::string OwnDirectory();
 
+// Groups kdbctl's commands by task, and adds their examples and the names of options' values.
+void CompleteHelp(CLI::App& app);
+
 // Binds options and subcommands to `app`; after a parse, Run calls what was asked for.
 class Cli {
  public:
@@ -37,6 +40,7 @@ class Cli {
 
   CLI::App* Command(CLI::App& parent, const std::string& name, const std::string& help,
                     Action action);
+  void AddOutputOptions(CLI::App& app);
   void AddTlsOptions(CLI::App& app);
   void AddCerts(CLI::App& app);
   void AddStandalone(CLI::App& app);
@@ -62,6 +66,8 @@ class Cli {
   void AddClusterOption(CLI::App& command);
 
   ctl::ClusterOptions ClusterOptions() const;
+  // Prints the text, or a JSON object with the text as its "message".
+  absl::Status PrintResult(const absl::StatusOr<std::string>& text) const;
   absl::Status SetUser() const;
   absl::Status Cordon() const;
   absl::Status Uncordon() const;

@@ -6,7 +6,7 @@ namespace kdb {
 
 void Cli::AddDatabases(CLI::App& app) {
   CLI::App* database =
-      app.add_subcommand("database", "Limit the databases 1 to 15, or make them caches that evict");
+      app.add_subcommand("database", "Set quotas and eviction for the databases 1 to 15");
   database->require_subcommand(1);
   database->fallthrough();
   AddClusterOption(*database);

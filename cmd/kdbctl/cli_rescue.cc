@@ -19,24 +19,22 @@ namespace {
 
 constexpr char kRescueProgram[] = "kdb-backup";
 constexpr char kRescueHelp[] = R"(Arguments:
-  GID[,GID...]                The groups that lost their majority
-  --to GID=HOST,HOST,HOST     A new group for their slots: an unused id, and kv servers on empty
+  GID[,GID...]                The groups that lost their quorum
+  --to GID=HOST:PORT,...      A new group for their slots: an unused id, and kv servers on empty
                               directories. Give one for all lost groups, or one for each
-  --store STORE               The backup store; it is used if it is newer than the members
+  --store STORE               The backup store, used if its data is newer than the survivors'
   --scratch DIR               Directory with room for the lost groups' data
-  --accept-data-loss          Carry out the plan, and abandon the groups for good
-  --whole-until GID=TIME,...  Refuse a copy that is older than the plan's, which prints this option
-  --empty                     Let slots of which there is no copy become empty
+  --accept-data-loss          Carry out the plan, and abandon the lost groups permanently
+  --whole-until GID=TIME,...  Limit the loss: refuse a copy that lacks writes from before TIME.
+                              Copy this option from the plan
+  --empty                     Give up the keys of slots that have no surviving copy
   --from HOST:PORT,DIR,...    Survivors that run at a new address, and data directories of stopped
                               members, which are only read
-  --choose-again              Give up the copy that an earlier run chose, if it is gone
+  --choose-again              Choose another copy, if the copy of an earlier run is gone
 
-Without --accept-data-loss it checks the copies, prints the plan, and changes nothing. To resume a
-rescue, repeat the command. It has no timeout. It runs kdb-backup, whose "rescue --help" also lists
-the options for S3.
-
-Example:
-  kdbctl rescue 2 --to 5=10.0.0.7:8088,10.0.0.8:8088,10.0.0.9:8088 --accept-data-loss)";
+First try to start the missing members, which loses nothing. On Kubernetes, follow the KDBCluster's
+Ready condition instead. To resume a recovery, repeat the command; there is no timeout.
+"kdb-backup rescue --help" lists the options for S3. See docs/disaster-recovery.md.)";
 
 // Replaces this process, so that signals and the exit code are those of the rescue. It returns only
 // if that fails.
@@ -58,34 +56,38 @@ absl::Status BecomeRescueProgram(std::vector<std::string> words) {
     return absl::FailedPreconditionError(
         fmt::format("cannot run {}: {}", tried, std::system_category().message(error)));
   }
-  return absl::NotFoundError(fmt::format(
-      "a rescue needs the program {}, which is neither in {} nor in PATH. The Debian package and "
-      "the image have it; in a clone, run make build",
-      kRescueProgram, OwnDirectory()));
+  return absl::NotFoundError(
+      fmt::format("kdbctl rescue needs the program {}, which is neither in {} nor in PATH. The "
+                  "Debian package and the image have it; in a clone, run make build",
+                  kRescueProgram, OwnDirectory()));
 }
 
 }  // namespace
 
 void Cli::AddRecover(CLI::App& app) {
-  CLI::App* recover =
-      Command(app, "recover", "Form a lost meta group again, from what the kv servers know",
-              [this] { return Recover(); });
+  CLI::App* recover = Command(app, "recover",
+                              "Rebuild a lost meta group from the kv servers' catalog. Without "
+                              "--accept-data-loss, this command only prints the plan",
+                              [this] { return Recover(); });
   AddClusterOption(*recover);
   // KDB_META does not count here: it may be one name for several servers.
   recover
       ->add_option("--meta", servers_,
-                   "host:port of all new meta servers, which run on empty directories")
+                   "All new meta servers, comma-separated. They must run on empty directories")
       ->required()
       ->transform(kAddresses);
-  recover->add_option("--kv", kv_servers_, "host:port of some kv servers; they name the others")
+  recover
+      ->add_option("--kv", kv_servers_,
+                   "Some kv servers, comma-separated; kdbctl finds the others through them")
       ->required()
       ->transform(kAddresses);
-  lost_groups_ = recover->add_option("--lost", groups_,
-                                     "Shard groups that lost their majority, too, as in 1,2. They "
-                                     "are abandoned for good, and kdbctl rescue must follow");
+  lost_groups_ =
+      recover->add_option("--lost", groups_,
+                          "Shard groups that also lost their quorum, as in 1,2. These groups are "
+                          "abandoned permanently, and kdbctl rescue must follow");
   recover->add_flag("--accept-data-loss", accept_data_loss_,
-                    "Carry out the plan. Changes of users and groups that no kv server has heard "
-                    "of are lost; keys are not, unless --lost names their group");
+                    "Carry out the plan. Changes of users and groups that reached no kv server are "
+                    "lost; keys are not, unless --lost names their group");
 }
 
 absl::Status Cli::Recover() const {
@@ -99,19 +101,18 @@ absl::Status Cli::Recover() const {
 }
 
 void Cli::AddRescue(CLI::App& app) {
-  CLI::App* rescue = app.add_subcommand(
-      "rescue", "Fill the slots of shard groups that lost their majority into new groups");
+  CLI::App* rescue =
+      app.add_subcommand("rescue",
+                         "Recover the data of shard groups that lost their quorum. The newest "
+                         "surviving copy goes to a new group, and recent writes may be lost. "
+                         "Without --accept-data-loss, this command only prints the plan");
   rescue->callback(
       [this, rescue] { action_ = [this, rescue] { return Rescue(rescue->remaining()); }; });
   // Unknown words go to the program, so kdbctl's own options are repeated here.
   rescue->allow_extras()->footer(kRescueHelp);
-  rescue->add_option("--meta", servers_, "host:port of meta servers, comma-separated")
-      ->transform(kAddresses);
+  rescue->add_option("--meta", servers_, "Meta servers, comma-separated")->transform(kAddresses);
   rescue->add_option("--tls-dir", tls_dir_, "Directory with the TLS files of the role admin");
-  rescue->add_option("-o,--output", output_, "text or json")
-      ->transform(CLI::IsMember({"text", "json"}, CLI::ignore_case));
-  rescue->add_flag_callback(
-      "--json", [this] { output_ = "json"; }, "The same as -o json");
+  AddOutputOptions(*rescue);
 }
 
 absl::Status Cli::Rescue(const std::vector<std::string>& args) const {

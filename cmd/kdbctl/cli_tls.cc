@@ -1,6 +1,4 @@
 // kdbctl's options for TLS, and its command certs.
-#include <fmt/format.h>
-
 #include "cmd/kdbctl/cli.h"
 #include "cmd/process/process.h"
 #include "pkg/base/clock.h"
@@ -26,7 +24,7 @@ void Cli::AddTlsOptions(CLI::App& app) {
       ->envname("KDB_CACERT");
   app.add_option("--cert", proxy_files_.certificate,
                  "File with a client certificate for the proxy");
-  app.add_option("--key", proxy_files_.key, "File with its key");
+  app.add_option("--key", proxy_files_.key, "File with the client certificate's private key");
 }
 
 absl::Status Cli::LoadTls() {
@@ -43,14 +41,12 @@ absl::Status Cli::LoadTls() {
 }
 
 void Cli::AddCerts(CLI::App& app) {
-  certs_command_ = app.add_subcommand("certs", "Keep a CA, and issue certificates for a cluster");
-  certs_command_->require_subcommand(1);
+  certs_command_ = app.add_subcommand("certs", "Create a CA, and issue or rotate TLS certificates");
+  certs_command_->require_subcommand(1)->fallthrough();
   auto add = [this](const char* name, const char* help, decltype(&ctl::IssueCerts) run) {
     CLI::App* command = Command(*certs_command_, name, help, [this, run] {
       certs_.hosts = config::SplitList(CLI::detail::join(certs_.hosts, ","));
-      const absl::StatusOr<std::string> text = run(certs_, NowSeconds());
-      if (text.ok()) fmt::print("{}", *text);
-      return text.status();
+      return PrintResult(run(certs_, NowSeconds()));
     });
     command->add_option("dir", certs_.dir, "Directory of the CA and the certificates")->required();
     return command;
@@ -63,7 +59,7 @@ void Cli::AddCerts(CLI::App& app) {
                    "Names and addresses by which clients reach proxies, comma-separated (default: "
                    "as before, or loopback)")
       ->allow_extra_args(false);
-  issue->add_option("--days", certs_.days, "Lifetime of the certificates")
+  issue->add_option("--days", certs_.days, "Lifetime of the certificates in days")
       ->check(CLI::Range(1, 3650))
       ->capture_default_str();
   add("add-ca", "Start a CA rotation: make a new CA, trusted beside the old one",

@@ -3,6 +3,7 @@
 #include "cmd/kdbctl/cli.h"
 #include "cmd/kdbctl/standalone_main.h"
 #include "cmd/process/process.h"
+#include "pkg/config/command_line.h"
 
 int main(int argc, char** argv) {
   if (const auto code = kdb::RunStandaloneOrEntryPoint(argc, argv)) return *code;
@@ -11,7 +12,7 @@ int main(int argc, char** argv) {
   CLI::App app("Administers an ERaftKDB cluster.", "kdbctl");
   app.set_version_flag("--version", std::string("kdbctl ") + kdb::process::kVersion);
   kdb::Cli cli(app);
-  CLI11_PARSE(app, argc, argv);
+  if (const auto code = kdb::config::ParseCommandLine(app, argc, argv)) return *code;
   absl::Status status = cli.Run();
   return status.ok() ? 0 : kdb::process::Fail("kdbctl", status);
 }

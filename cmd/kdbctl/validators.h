@@ -2,7 +2,6 @@
 #pragma once
 
 #include <CLI/CLI.hpp>
-#include <chrono>
 #include <string>
 #include <vector>
 
@@ -24,7 +23,7 @@ inline const CLI::Validator kAddresses(
       text = CLI::detail::join(addresses, ",");
       return std::string();
     },
-    "host:port", "addresses");
+    "HOST:PORT", "addresses");
 
 // CLI11 alone reads "010" as 8, and does not say why it refuses a number.
 inline const CLI::Validator kShardGroup(
@@ -51,18 +50,6 @@ inline const CLI::Validator kDecimal(
 // The shell splits "1, 2" into two words.
 inline std::vector<std::string> ItemsOf(const std::vector<std::string>& words) {
   return config::SplitList(CLI::detail::join(words, ","));
-}
-
-// How many of `unit`: as a number, or as a duration.
-inline CLI::Validator CountOf(std::chrono::milliseconds unit) {
-  return {[unit](std::string& text) {
-            if (config::ParseNumber(text).ok()) return std::string();
-            const absl::StatusOr<std::chrono::milliseconds> duration = config::ParseDuration(text);
-            if (!duration.ok()) return std::string(duration.status().message());
-            text = std::to_string((*duration + unit - std::chrono::milliseconds(1)) / unit);
-            return std::string();
-          },
-          ""};
 }
 
 }  // namespace kdb

@@ -109,7 +109,7 @@ def lose_meta_in_a_rebalance(cluster, stopped):
     refused(cluster, f"still run at {cluster.process(first)['address']}", recover_args(cluster, "--accept-data-loss"))
     wipe(cluster, [first])
     plan = refused(cluster, "repeat this command with --accept-data-loss", recover_args(cluster))
-    for part in ("to group 3 is cancelled with 341 slots left; the rebalance then goes on", "group 3 has no leader", "users: 1"):
+    for part in ("to group 3 is cancelled with 341 slots left; the rebalance then continues", "group 3 has no leader", "users: 1"):
         expect(f"'{part}' in the plan {plan}", part in plan, True)
 
 

@@ -68,7 +68,7 @@ def expect_shown(cluster):
         stats = wait_for("the hold in INFO", lambda: (info := other.info("stats")).get("expiry_hold_seconds", "0") != "0" and info, 20)
         expect("INFO", (400 < int(stats["expiry_hold_seconds"]) <= 600, stats["expiry_hold_uneven"]), (True, "0"))
     status = cluster.ctl("status").stdout
-    expect(status, "expiry is held in groups 1,2 for " in status, True)
+    expect(status, "expiry is paused in groups 1,2 for " in status, True)
     end = cluster.metric(cluster.leader(2)["name"], "kdb_expiry_hold_end_timestamp_seconds")
     expect(f"the metric's end {end}", 400 < end - time.time() <= 601, True)
 
@@ -78,7 +78,7 @@ def restore(test, cluster):
     tool.run("create")
     tool.finish(tool.start("export", "held.rdb"), words=f"{len(KEYS) + 2} keys in the file are due")
     with EmptyServers(test, "restored", (1,)) as target:
-        tool.finish(tool.start("restore", *target.flags), words="is now held until")
+        tool.finish(tool.start("restore", *target.flags), words="is now paused until")
         with target.client() as client:
             expect("restored keys", client.run("EXISTS", "gone", *KEYS), b":%d" % len(KEYS))
 

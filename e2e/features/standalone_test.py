@@ -83,11 +83,25 @@ def passwords(test, port):
     expect("a password that would not count", (node.exit_code(), "user delete default" in node.output()), (1, True))
 
 
+def disabled_commands(test, port):
+    Standalone(test, "two", port, "--disable-commands", "FLUSHAL").refused("'flushal' is not a command")
+    with Standalone(test, "two", port, "--disable-commands", "FLUSHALL, config,Del", "--notify-keyspace-events", "Ex") as node:
+        expect("other commands", node.run(["SET", "k", "v"], ["ACL", "SETUSER", "default", "+@all"]), [OK, OK])
+        script = ["EVAL", "return redis.call('del', KEYS[1])", "1", "k"]
+        for commands in ([["FLUSHALL"]], [["CONFIG", "GET", "*"]], [script], [["MULTI"], ["DEL", "k"], ["EXEC"]], [["MULTI"], script, ["EXEC"]]):
+            replies = str(node.run(*commands))
+            expect(f"a denial in {replies}", "no permissions to run" in replies, True)
+    with Standalone(test, "two", port) as node:
+        expect("without the option", node.run(["DEL", "k"], ["CONFIG", "GET", "notify-keyspace-events"]),
+               [b":1", [b"notify-keyspace-events", b"xE"]])
+
+
 def standalone(test):
     port = free_ports(3)
     keys, meta = first_start(test, port)
     other_ports_and_backup(test, port + 2, keys, meta)
     passwords(test, port)
+    disabled_commands(test, port + 1)
 
 
 if __name__ == "__main__":

@@ -104,7 +104,7 @@ std::string HoldLine(const std::vector<MemberRow>& rows) {
     left = std::min(left, HoldOf(*row.status));
   }
   if (gids.empty()) return "";
-  return fmt::format("expiry is held in {} for {} more (CONFIG SET expiry-hold)\n",
+  return fmt::format("expiry is paused in {} for {} more (CONFIG SET expiry-hold)\n",
                      GroupsText(gids), TimeText(left));
 }
 
@@ -186,10 +186,12 @@ std::string LeaderlessText(const catalog::Catalog& catalog, const std::vector<ui
   std::vector<uint64_t> lost = AbandonedGroups(catalog);
   lost.insert(lost.end(), gids.begin(), gids.end());
   std::ranges::sort(lost);
+  std::string command = OperatorAdviceCommand(catalog);
+  if (command.empty()) command = fmt::format("kdbctl rescue {}", fmt::join(lost, ","));
   return fmt::format(
-      "no leader in {}: start the missing members. If a majority is gone for good, kdbctl rescue "
-      "{} shows what can be saved (docs/rescue.md)\n",
-      GroupsText(gids), fmt::join(lost, ","));
+      "no leader in {}: start the missing members. If a majority is gone for good, {} shows what "
+      "can be saved (docs/disaster-recovery.md)\n",
+      GroupsText(gids), command);
 }
 
 nlohmann::json ToJson(const catalog::Catalog& catalog, const catalog::Group& group) {

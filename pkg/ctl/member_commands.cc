@@ -90,7 +90,7 @@ absl::StatusOr<bool> HasCome(const memberpb::ListMembersReply& group, uint64_t i
     return absl::FailedPreconditionError(fmt::format("member {} of {} was removed in the meantime",
                                                      id, shard::GroupName(group.gid())));
   }
-  *waits_for = "the server that answered does not know it yet";
+  *waits_for = "the server that answered does not know the member yet";
   return false;
 }
 

@@ -66,7 +66,7 @@ TEST(MemberCommandsTest, AMemberThatTheAnswerDoesNotKnowIsNotTakenForRemoved) {
   EXPECT_FALSE(*HasCome(group, 5, 4, &waits_for));
   EXPECT_EQ(waits_for, "it is catching up: has 12 of 1000 entries");
   EXPECT_FALSE(*HasCome(group, 6, 0, &waits_for));
-  EXPECT_EQ(waits_for, "the server that answered does not know it yet");
+  EXPECT_EQ(waits_for, "the server that answered does not know the member yet");
   group.set_highest_id(6);
   EXPECT_TRUE(absl::IsFailedPrecondition(HasCome(group, 6, 0, &waits_for).status()));
 }

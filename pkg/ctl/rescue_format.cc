@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "absl/strings/str_split.h"
 #include "pkg/ctl/printable.h"
 #include "pkg/rescue/report.h"
 #include "pkg/shard/rescues.h"
@@ -26,6 +27,11 @@ bool LacksTarget(const catalog::Catalog& catalog, uint64_t gid) {
   return lost == nullptr || lost->to() == 0 || shard::IsAbandoned(catalog, lost->to());
 }
 
+bool NeedsNewGroup(const catalog::Catalog& catalog) {
+  return std::ranges::any_of(AbandonedGroups(catalog),
+                             [&](uint64_t gid) { return LacksTarget(catalog, gid); });
+}
+
 bool TakesSlotsFrom(const catalog::Rescue& rescue, catalog::RescuedSlots::Source source) {
   return std::ranges::count(rescue.parts(), source, &catalog::RescuedSlots::source) > 0;
 }
@@ -35,6 +41,16 @@ bool NeedsStore(const catalog::Rescue& rescue) {
          std::ranges::any_of(rescue.groups(), [](const catalog::LostGroup& lost) {
            return lost.copy().kind() == catalog::Copy::STORE;
          });
+}
+
+std::string RescuePlanArguments(const catalog::Catalog& catalog) {
+  std::string words = fmt::format("rescue {}", fmt::join(AbandonedGroups(catalog), ","));
+  if (NeedsNewGroup(catalog)) {
+    words += fmt::format(" --to {}=HOST,HOST,HOST", UnusedGroupId(catalog));
+  }
+  if (NeedsStore(catalog.rescue())) words += " --store STORE";
+  if (TakesSlotsFrom(catalog.rescue(), catalog::RescuedSlots::EMPTY)) words += " --empty";
+  return words;
 }
 
 nlohmann::json RescueTimeJson(int64_t time_ms) {
@@ -73,20 +89,50 @@ std::vector<uint64_t> AbandonedGroups(const catalog::Catalog& catalog) {
 }
 
 std::string RescueArguments(const catalog::Catalog& catalog) {
-  const std::vector<uint64_t> gids = AbandonedGroups(catalog);
-  std::string words = fmt::format("rescue {}", fmt::join(gids, ","));
-  if (std::ranges::any_of(gids, [&](uint64_t gid) { return LacksTarget(catalog, gid); })) {
-    words += fmt::format(" --to {}=HOST,HOST,HOST", UnusedGroupId(catalog));
+  return RescuePlanArguments(catalog) + " --accept-data-loss";
+}
+
+// The operator names its meta servers NAME-meta-0.NAME-meta.NAMESPACE.svc:PORT.
+std::string OperatorAdviceCommand(const std::string& meta) {
+  const std::vector<std::string> labels = absl::StrSplit(meta, '.');
+  if (labels.size() != 4 || !labels[0].starts_with(labels[1] + "-") ||
+      !labels[1].ends_with("-meta") || !labels[3].starts_with("svc:")) {
+    return "";
   }
-  if (NeedsStore(catalog.rescue())) words += " --store STORE";
-  if (TakesSlotsFrom(catalog.rescue(), catalog::RescuedSlots::EMPTY)) words += " --empty";
-  return words + " --accept-data-loss";
+  return fmt::format("kubectl -n {} get kdb {} -o jsonpath='{}'", labels[2],
+                     labels[1].substr(0, labels[1].rfind('-')),
+                     R"({.status.conditions[?(@.type=="Ready")].message})");
+}
+
+std::string OperatorAdviceCommand(const catalog::Catalog& catalog) {
+  const auto& members = catalog.meta().members();
+  return members.empty() ? "" : OperatorAdviceCommand(members[0].address());
+}
+
+std::string ResumeCommand(const catalog::Catalog& catalog) {
+  const std::string advice = OperatorAdviceCommand(catalog);
+  return advice.empty() ? "kdbctl " + RescueArguments(catalog) : advice;
+}
+
+NextStep StepAfterRecovery(const catalog::Catalog& catalog, const std::vector<std::string>& meta) {
+  if (const std::string advice = OperatorAdviceCommand(meta.front()); !advice.empty()) {
+    return {
+        "The operator recovers them after you set spec.rescue. This command prints the next step",
+        advice};
+  }
+  const std::string kdbctl = fmt::format("kdbctl --meta {} ", fmt::join(meta, ","));
+  if (NeedsNewGroup(catalog)) {
+    return {"Start kv servers on empty directories, then print the recovery plan",
+            kdbctl + RescuePlanArguments(catalog)};
+  }
+  return {"Resume the quorum-loss recovery", kdbctl + RescueArguments(catalog)};
 }
 
 absl::Status CheckNotAbandoned(const catalog::Catalog& catalog, uint64_t gid) {
   if (!shard::IsAbandoned(catalog, gid)) return absl::OkStatus();
   return absl::FailedPreconditionError(fmt::format(
-      "group {} is abandoned, and never serves again; kdbctl status shows its rescue", gid));
+      "group {} is abandoned, and never serves again; kdbctl status shows its quorum-loss recovery",
+      gid));
 }
 
 std::string RescueProgressText(const catalog::Catalog& catalog) {
@@ -98,16 +144,18 @@ std::string RescueProgressText(const catalog::Catalog& catalog) {
                             ? "its slots need a new group"
                             : fmt::format("its slots go to group {}", lost.to()));
   }
-  return text + fmt::format("a rescue is under way, with {} left. If it has stopped: kdbctl {}\n",
-                            Counted(shard::DisputedSlots(catalog).count(), "slot"),
-                            RescueArguments(catalog));
+  return text + fmt::format(
+                    "a quorum-loss recovery is under way, with {} left. If it has stopped: {}\n",
+                    Counted(shard::DisputedSlots(catalog).count(), "slot"), ResumeCommand(catalog));
 }
 
 std::string RescuesText(const catalog::Catalog& catalog) {
   if (catalog.rescues().empty()) return RescueProgressText(catalog);
   const catalog::Rescue& last = *catalog.rescues().rbegin();
-  return fmt::format("{}the last rescue ended at {}:\n{}", RescueProgressText(catalog),
-                     rescue::FormatTime(last.ended_ms()), rescue::FormatRescue(last));
+  return fmt::format(
+      "{}the last quorum-loss recovery ended at {}:\n"
+      "{}",
+      RescueProgressText(catalog), rescue::FormatTime(last.ended_ms()), rescue::FormatRescue(last));
 }
 
 nlohmann::json RescuesJson(const catalog::Catalog& catalog) {

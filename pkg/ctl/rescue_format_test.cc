@@ -31,11 +31,30 @@ class RescueFormatTest : public ::testing::Test {
   catalog::LostGroup& lost_ = *catalog_.mutable_rescue()->add_groups();
 };
 
+TEST_F(RescueFormatTest, ARecoveryLeadsToThePlanUnlessTheRescueHasBegun) {
+  EXPECT_EQ(StepAfterRecovery(catalog_, {"m:1"}).command,
+            "kdbctl --meta m:1 rescue 2 --accept-data-loss");
+  lost_.set_to(0);
+  EXPECT_EQ(StepAfterRecovery(catalog_, {"m:1"}).command,
+            "kdbctl --meta m:1 rescue 2 --to 7=HOST,HOST,HOST");
+}
+
+TEST_F(RescueFormatTest, TheOperatorNamesTheNextStepOfItsClusters) {
+  const std::string pod = "my-db-meta-0.my-db-meta.shop.svc:8080";
+  const auto asks_operator = ::testing::HasSubstr("kubectl -n shop get kdb my-db -o jsonpath=");
+  EXPECT_THAT(StepAfterRecovery(catalog_, {pod}).command, asks_operator);
+  catalog_.clear_meta();
+  catalog_.mutable_meta()->add_members()->set_address(pod);
+  EXPECT_THAT(RescuesText(catalog_), asks_operator);
+  EXPECT_EQ(OperatorAdviceCommand("meta-0.db.shop.svc:8080"), "");
+  EXPECT_EQ(OperatorAdviceCommand("10.0.0.1:8080"), "");
+}
+
 TEST_F(RescueFormatTest, ShowsTheSlotsLeftAndHowToResume) {
   EXPECT_EQ(RescuesText(catalog_),
             "group 2 is ABANDONED: it never serves again, and its slots go to group 5\n"
-            "a rescue is under way, with 24 slots left. If it has stopped: "
-            "kdbctl rescue 2 --accept-data-loss\n");
+            "a quorum-loss recovery is under way, with 24 slots left. If it has stopped: kdbctl "
+            "rescue 2 --accept-data-loss\n");
   const nlohmann::json json = RescuesJson(catalog_);
   EXPECT_EQ(json["rescue"]["slots_left"], 24);
   EXPECT_EQ(json["rescue"]["resume"], "kdbctl rescue 2 --accept-data-loss");
@@ -57,7 +76,8 @@ TEST_F(RescueFormatTest, ShowsOnlyTheNewestReport) {
   last.set_ended_ms(2000);
   catalog_.clear_rescue();
   EXPECT_EQ(RescuesText(catalog_),
-            "the last rescue ended at 1970-01-01T00:00:02.000Z:\n" + rescue::FormatRescue(last));
+            "the last quorum-loss recovery ended at 1970-01-01T00:00:02.000Z:\n" +
+                rescue::FormatRescue(last));
   const nlohmann::json json = RescuesJson(catalog_);
   EXPECT_TRUE(json["rescue"].is_null());
   EXPECT_EQ(json["last_rescue"]["groups"][0]["to"], 5);
@@ -74,8 +94,9 @@ TEST_F(RescueFormatTest, MovesAndRebalancesPointToTheRescue) {
   EXPECT_EQ(MovesText(moves_), RescueProgressText(catalog_));
   EXPECT_THAT(PlanFor(catalog_, {}).status().ToString(), ::testing::HasSubstr("kdbctl rescue 2"));
   catalog_.set_plan_due(true);
-  EXPECT_THAT(MovesText(moves_), ::testing::HasSubstr("waits for the rescue"));
-  EXPECT_THAT(ProgressOfRebalance(moves_, {1}).waits_for, ::testing::HasSubstr("the rescue"));
+  EXPECT_THAT(MovesText(moves_), ::testing::HasSubstr("waits for the quorum-loss recovery"));
+  EXPECT_THAT(ProgressOfRebalance(moves_, {1}).waits_for,
+              ::testing::HasSubstr("the quorum-loss recovery"));
 }
 
 }  // namespace

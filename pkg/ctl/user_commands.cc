@@ -79,7 +79,7 @@ absl::StatusOr<rpc::UserChanges> PlanSetUser(const metapb::UsersReply& now, cons
   KDB_RETURN_IF_ERROR(user.Apply(acl::SplitRules(text)));
   if (built_in && user.enabled() && !user.nopass() && user.hashes().empty()) {
     return absl::InvalidArgumentError(
-        "once default is redefined, password-file no longer counts: add >PASSWORD, nopass or off");
+        "once default is redefined, password-file no longer applies: add >PASSWORD, nopass or off");
   }
   return rpc::UserChanges{rpc::Replacement(now, name, user.Text())};
 }
@@ -98,7 +98,7 @@ absl::StatusOr<UsersImport> PlanImport(const metapb::UsersReply& now, std::strin
           "kdbctl user set default 'reset on nopass RULES'"};
     } else {
       import.changes.push_back(rpc::Replacement(now, name, user.Text()));
-      if (is_default) notes.emplace_back("the proxies' password-file no longer counts");
+      if (is_default) notes.emplace_back("the proxies' password-file no longer applies");
     }
     for (const std::string& note : notes) import.notes.push_back(fmt::format("{}: {}", name, note));
   }

@@ -41,7 +41,8 @@ TEST(UserCommandsTest, AnImportReplacesUsersAndReportsIdleRules) {
   EXPECT_EQ(import.changes.at(0).rules(), "on sanitize-payload resetchannels -@all +set -@search");
   EXPECT_EQ(FormatImport(import, /*dry_run=*/false, Output::kText),
             "app: ERaftKDB lacks the commands of these rules: -@search\n"
-            "default: the proxies' password-file no longer counts\nimported 2 users\n");
+            "default: the proxies' password-file no longer applies\n"
+            "imported 2 users\n");
   metapb::UsersReply users = OneStoredUser();
   users.mutable_users(0)->set_rules(import.changes[0].rules());
   EXPECT_THAT(FormatUsers(users, Output::kText), ::testing::EndsWith("# no effect: -@search\n"));

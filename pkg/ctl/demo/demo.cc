@@ -178,8 +178,8 @@ class Demo {
       return true;
     }
     const std::string why = fmt::format(
-        "the script is not played, because the cluster in {} has groups other than group 1; "
-        "--fresh starts anew",
+        "the script is skipped, because the cluster in {} has groups other than group 1; --fresh "
+        "starts anew",
         options_.dir);
     if (options_.check) return absl::FailedPreconditionError(why);
     Say(fmt::format("note: {}", why));

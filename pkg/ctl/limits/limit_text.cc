@@ -47,8 +47,8 @@ absl::StatusOr<bool> ParseWhenFull(std::string_view text) {
   if (word == "evict") return true;
   if (word == "refuse" || word == "noeviction") return false;
   return absl::InvalidArgumentError(
-      "write refuse or evict. With evict, the keys that expire first go, and then any key; there "
-      "is no LRU or LFU");
+      "write refuse or evict. With evict, the keys that expire soonest are evicted first, and then "
+      "any key; there is no LRU or LFU");
 }
 
 absl::StatusOr<limitspb::Change> ParseLimitSetting(const std::string& text) {

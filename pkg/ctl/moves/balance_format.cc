@@ -67,7 +67,7 @@ std::string BalanceText(const metapb::ListMovesReply& reply,
   for (const std::string& key : hot_keys)
     text += fmt::format("  hot key: \"{}\"\n", Printable(key));
   if (!balance.pinned().empty()) text += fmt::format("Pinned slots: {}\n", PinnedSlots(balance));
-  if (!balance.moves().empty()) text += "Moves that the balancer started, the newest last:\n";
+  if (!balance.moves().empty()) text += "Slot migrations that the balancer started, newest last:\n";
   for (const catalog::BalanceMove& move : balance.moves()) {
     text += fmt::format("  plan {}: {}\n", move.index(), Printable(move.reason()));
   }

@@ -21,7 +21,7 @@ constexpr std::chrono::milliseconds kPollMoves{200};
 constexpr std::chrono::milliseconds kPollTimeout{2000};  // Ctrl-C may take this long
 constexpr std::chrono::minutes kMetaSilence{2};
 constexpr char kMovesGoOn[] =
-    "The moves go on: kdbctl moves shows them, kdbctl moves cancel stops them";
+    "The slot migrations continue: kdbctl moves shows them, kdbctl moves cancel stops them";
 
 absl::Status ExplainOldMeta(const absl::Status& status) {
   if (!absl::IsUnimplemented(status)) return status;
@@ -43,14 +43,15 @@ absl::Status NoBalancer() {
 
 absl::Status EndedEarly(const Progress& progress, const catalog::Catalog& catalog) {
   if (catalog.has_rescue()) {
-    return absl::AbortedError(fmt::format(
-        "a group was abandoned, which ended the move with {} left; kdbctl status shows the rescue",
-        Counted(progress.slots_left, "slot")));
+    return absl::AbortedError(
+        fmt::format("a group was abandoned, which ended the slot migration with {} left; kdbctl "
+                    "status shows the quorum-loss recovery",
+                    Counted(progress.slots_left, "slot")));
   }
   return absl::AbortedError(fmt::format(
       "{} with {} left; slots that have moved stay with their new group",
       progress.state == Progress::State::kReplaced ? "another rebalance replaced this one"
-                                                   : "the move was cancelled",
+                                                   : "the slot migration was cancelled",
       Counted(progress.slots_left, "slot")));
 }
 
@@ -87,7 +88,7 @@ absl::Status MoveCommands::Move(uint64_t gid, const std::string& slots) {
   if (moving > 0 && CountOwners(owners) == 1 && CountOwners(after) > 1) WarnOfSplit();
   if (moving > 0 && args_.no_wait) {
     terminal_.Print(json() ? nlohmann::json{{"ok", true}, {"slots_left", moving}}.dump() + "\n"
-                           : fmt::format("moving {} to group {}; to follow: kdbctl moves\n",
+                           : fmt::format("moving {} to group {}; to watch: kdbctl moves\n",
                                          Counted(moving, "slot"), gid));
     return absl::OkStatus();
   }
@@ -123,7 +124,7 @@ absl::Status MoveCommands::Rebalance(const std::vector<uint64_t>& gids) {
     result.update({{"ok", true}, {"finished", !args_.no_wait}});
     terminal_.Print(result.dump(2) + "\n");
   } else if (args_.no_wait) {
-    terminal_.Print("started; to follow: kdbctl moves\n");
+    terminal_.Print("started; to watch: kdbctl moves\n");
   } else {
     for (uint64_t gid : plan.left_out) {
       terminal_.Print(fmt::format(
@@ -158,7 +159,7 @@ absl::Status MoveCommands::Cancel(uint64_t plan) {
     terminal_.Print(fmt::format("cancelled {}; slots that have moved stay with their new group\n",
                                 Counted(reply.cancelled(), "move")));
   } else {
-    terminal_.Print(fmt::format("no move{} was under way\n",
+    terminal_.Print(fmt::format("no slot migration{} was under way\n",
                                 plan == 0 ? "" : fmt::format(" of plan {}", plan)));
   }
   return absl::OkStatus();
@@ -177,8 +178,9 @@ absl::Status MoveCommands::SwitchBalance(bool on) {
   metapb::SetBalanceRequest request;
   request.set_on(on);
   KDB_RETURN_IF_ERROR(SetBalance(request));
-  const char* text = on ? "Balancing is on; to follow: kdbctl balance status\n"
-                        : "Balancing is off. A move under way goes on; see kdbctl moves\n";
+  const char* text =
+      on ? "Balancing is on; to watch: kdbctl balance status\n"
+         : "Balancing is off. A running slot migration continues; see kdbctl moves\n";
   terminal_.Print(json() ? "{\"ok\": true}\n" : text);
   return absl::OkStatus();
 }

@@ -139,7 +139,7 @@ TEST_F(MoveCommandsTest, NoWaitReturnsAtOnce) {
   EXPECT_EQ(Commands({.no_wait = true}).Rebalance({}), absl::OkStatus());
   EXPECT_THAT(meta_.changes(), ElementsAre("move 1 to 2", "groups 1,2"));
   EXPECT_THAT(terminal_.out, HasSubstr("moving 1 slot to group 2"));
-  EXPECT_THAT(terminal_.out, EndsWith("started; to follow: kdbctl moves\n"));
+  EXPECT_THAT(terminal_.out, EndsWith("started; to watch: kdbctl moves\n"));
 }
 
 TEST_F(MoveCommandsTest, AnOlderMetaStillAssignsSlots) {
@@ -209,7 +209,7 @@ TEST_F(MoveCommandsTest, AWaitGivesUpOnASilentMeta) {
   terminal_.speed = 100;
   meta_.Script({TwoGroups(1024), NoLeader()});
   EXPECT_THAT(Commands().Rebalance({}).ToString(),
-              HasSubstr("not answered for 2 min 0 s: no leader. The moves go on"));
+              HasSubstr("not answered for 2 min 0 s: no leader. The slot migrations continue"));
 }
 
 TEST_F(MoveCommandsTest, AWaitNoticesACancel) {
@@ -236,7 +236,8 @@ TEST_F(MoveCommandsTest, AScaleInWaitsUntilTheGroupIsRetired) {
 TEST_F(MoveCommandsTest, CtrlCLeavesTheMovesGoing) {
   meta_.Script({TwoGroups(1024), Started()});
   terminal_.pauses = 3;
-  EXPECT_THAT(Commands().Rebalance({}).ToString(), HasSubstr("stopped waiting. The moves go on"));
+  EXPECT_THAT(Commands().Rebalance({}).ToString(),
+              HasSubstr("stopped waiting. The slot migrations continue"));
   EXPECT_THAT(meta_.changes(), ElementsAre("groups 1,2"));
 }
 
@@ -250,14 +251,15 @@ TEST_F(MoveCommandsTest, AnEarlyCtrlCChangesNothing) {
 TEST_F(MoveCommandsTest, ATimeoutEndsTheWait) {
   meta_.Script({TwoGroups(1024), Started()});
   const absl::Status status = Commands({.limit = std::chrono::seconds(1)}).Rebalance({});
-  EXPECT_THAT(status.ToString(), HasSubstr("--timeout, with 512 slots left. The moves go on"));
+  EXPECT_THAT(status.ToString(),
+              HasSubstr("--timeout, with 512 slots left. The slot migrations continue"));
 }
 
 TEST_F(MoveCommandsTest, ALateCancelIsOk) {
   EXPECT_EQ(Commands().Cancel(0), absl::OkStatus());
   EXPECT_EQ(Commands().Cancel(11), absl::OkStatus());
   EXPECT_THAT(terminal_.out, HasSubstr("cancelled 2 moves"));
-  EXPECT_THAT(terminal_.out, EndsWith("no move of plan 11 was under way\n"));
+  EXPECT_THAT(terminal_.out, EndsWith("no slot migration of plan 11 was under way\n"));
 }
 
 TEST(MoveProgress, ShowsAWaitOnlyWhenNoMoveAdvances) {

@@ -26,7 +26,7 @@ std::string LeavingLine(const catalog::Catalog& catalog, uint64_t gid) {
   const auto slots = static_cast<uint64_t>(std::count(owners.begin(), owners.end(), gid));
   if (slots == 0) {
     return fmt::format("group {} is LEAVING: it is empty, and is retired {}\n", gid,
-                       catalog.has_rescue() ? "after the rescue" : "within a minute");
+                       catalog.has_rescue() ? "after the quorum-loss recovery" : "within a minute");
   }
   const bool drains =
       catalog.plan_due() ||
@@ -42,9 +42,9 @@ std::string LeavingLine(const catalog::Catalog& catalog, uint64_t gid) {
 std::string PendingLines(const catalog::Catalog& catalog) {
   std::string text;
   if (catalog.plan_due()) {
-    text = fmt::format("a rebalance over {} {}\n",
-                       GroupsText({catalog.wanted().begin(), catalog.wanted().end()}),
-                       catalog.has_rescue() ? "waits for the rescue" : "is about to be planned");
+    text = fmt::format(
+        "a rebalance over {} {}\n", GroupsText({catalog.wanted().begin(), catalog.wanted().end()}),
+        catalog.has_rescue() ? "waits for the quorum-loss recovery" : "is about to be planned");
   }
   for (uint64_t gid : LeavingGroups(catalog)) text += LeavingLine(catalog, gid);
   return text;
@@ -95,7 +95,7 @@ std::string CrossSlotTable(const metapb::ListCrossSlotReply& reply) {
   }
   if (some_fail && reply.runs_rounds()) {
     text +=
-        "Commands that fail work on a whole database or on all groups. Call them outside "
+        "The failing commands act on a whole database or on all groups. Call them outside "
         "transactions and scripts. SWAPDB needs both databases in one group.\n";
   } else if (some_fail) {
     text +=
@@ -169,9 +169,10 @@ nlohmann::json MovesJson(const metapb::ListMovesReply& reply) {
 std::string ScalingText(const catalog::Catalog& catalog) {
   std::string text;
   for (const catalog::Move& move : catalog.moves()) {
-    text += fmt::format("move from group {} to group {}: {} of {} left{}; see kdbctl moves\n",
-                        move.from(), move.to(), move.slots_size(), Counted(move.planned(), "slot"),
-                        move.cancelled() ? ", cancelled" : "");
+    text +=
+        fmt::format("slot migration from group {} to group {}: {} of {} left{}; see kdbctl moves\n",
+                    move.from(), move.to(), move.slots_size(), Counted(move.planned(), "slot"),
+                    move.cancelled() ? ", cancelled" : "");
   }
   return text + PendingLines(catalog);
 }
@@ -270,7 +271,7 @@ std::string RoundsText(const metapb::ListCrossSlotReply& reply) {
       text += fmt::format(kRow, Printable(pattern.command()), pattern.count(),
                           QuotedPrefixes(pattern.prefixes()));
     }
-    text += "Keys with the same hash tag, as in {user:7}:cart, need no rounds.\n";
+    text += "Keys with the same hash tag, as in {user:7}:cart, need no cross-shard transaction.\n";
   }
   if (!reply.runs_rounds()) {
     text += "A server or proxy runs a release before 0.6.0, or has not reported.\n";

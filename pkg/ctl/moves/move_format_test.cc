@@ -98,7 +98,7 @@ TEST(MoveFormat, RoundsShowTheirPatternsAsText) {
             "8 of 90 commands crossed groups, in the last 1 h 5 min at 1 proxy.\n"
             "  COMMAND             AT LEAST  KEYS BEGIN WITH\n"
             "  lmove                      7  \"queue:\", \"\\xff\"\n"
-            "Keys with the same hash tag, as in {user:7}:cart, need no rounds.\n");
+            "Keys with the same hash tag, as in {user:7}:cart, need no cross-shard transaction.\n");
   EXPECT_EQ(RoundsJson(reply)["patterns"][0]["prefixes"][1], "\\xff");
 }
 

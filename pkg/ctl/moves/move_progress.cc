@@ -12,7 +12,7 @@
 namespace kdb::ctl {
 namespace {
 
-constexpr char kTheRescue[] = "the rescue to end; see kdbctl status";
+constexpr char kTheRescue[] = "the quorum-loss recovery to end; see kdbctl status";
 
 // A move that waits for its turn is no reason to worry, so any other reason comes first.
 Progress SumOf(const std::vector<const metapb::MoveView*>& views) {
@@ -86,8 +86,9 @@ Progress ProgressOfRebalance(const metapb::ListMovesReply& reply,
   }
   if (catalog.plan_due()) {
     if (catalog.has_rescue()) return {.slots_left = uneven, .waits_for = kTheRescue};
-    return {.slots_left = uneven,
-            .waits_for = catalog.moves().empty() ? "meta's plan" : "earlier moves to end"};
+    return {
+        .slots_left = uneven,
+        .waits_for = catalog.moves().empty() ? "meta's plan" : "earlier slot migrations to end"};
   }
   std::vector<const metapb::MoveView*> views;
   for (const metapb::MoveView& view : reply.moves()) {

@@ -57,8 +57,8 @@ absl::Status CheckMovesServe(const catalog::Catalog& catalog, const std::vector<
        shard::MovesBetween(owners, shard::GoalOf(catalog, owners, gids))) {
     if (move.from == 0) continue;
     return absl::FailedPreconditionError(
-        "other moves are under way: wait for them (kdbctl moves), or cancel them (kdbctl moves "
-        "cancel); nothing was changed");
+        "other slot migrations are under way: wait for them (kdbctl moves), or cancel them (kdbctl "
+        "moves cancel); nothing was changed");
   }
   return absl::OkStatus();
 }
@@ -113,9 +113,9 @@ size_t CountOwners(const shard::SlotGroups& owners) {
 
 absl::StatusOr<RebalancePlan> PlanFor(const catalog::Catalog& catalog, std::vector<uint64_t> gids) {
   if (catalog.has_rescue()) {
-    return absl::FailedPreconditionError(
-        fmt::format("a rescue is under way, and must end first. If it has stopped: kdbctl {}",
-                    RescueArguments(catalog)));
+    return absl::FailedPreconditionError(fmt::format(
+        "a quorum-loss recovery is under way, and must end first. If it has stopped: {}",
+        ResumeCommand(catalog)));
   }
   RebalancePlan plan;
   const bool listed = !gids.empty();

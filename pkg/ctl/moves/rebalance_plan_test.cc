@@ -59,7 +59,8 @@ TEST(PlanFor, CountsTheMovesThatAnotherListCancels) {
 
 TEST(PlanFor, RefusesAListThatMetaWouldIgnore) {
   const catalog::Catalog catalog = WithMove(TwoGroups(512, 11, {1, 2}), 5, 9).catalog();
-  EXPECT_THAT(PlanFor(catalog, {}).status().ToString(), HasSubstr("other moves are under way"));
+  EXPECT_THAT(PlanFor(catalog, {}).status().ToString(),
+              HasSubstr("other slot migrations are under way"));
 }
 
 TEST(PlanFor, SaysWhyAGroupCannotTakeSlots) {

@@ -192,12 +192,10 @@ class MetaRecovery {
     if (AbandonedGroups(recovered).empty()) {
       return json ? "{\"ok\": true}\n" : "OK: meta is recovered\n";
     }
-    const std::string next =
-        fmt::format("kdbctl --meta {} {}", fmt::join(args_.meta, ","), RescueArguments(recovered));
+    const auto [explanation, next] = StepAfterRecovery(recovered, args_.meta);
     if (json) return nlohmann::json{{"ok", true}, {"next", next}}.dump() + "\n";
     return fmt::format(
-        "OK: meta is recovered\nThe slots of abandoned groups are served after this command. "
-        "Without its last flag, it prints the plan:\n{}\n",
+        "OK: meta is recovered\nThe abandoned groups' slots are still down. {}:\n{}\n", explanation,
         next);
   }
 

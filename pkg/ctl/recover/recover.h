@@ -1,4 +1,5 @@
-// kdbctl recover: founds a lost meta group again from what the kv servers know (docs/recover.md).
+// kdbctl recover: founds a lost meta group again from what the kv servers know
+// (docs/disaster-recovery.md).
 #pragma once
 
 #include <cstdint>

@@ -94,7 +94,7 @@ absl::Status NoHolder(shard::Slot slot, const shard::SlotTable& cached,
     std::erase_if(silent, [&](uint64_t gid) { return groups.contains(gid); });
     return absl::UnavailableError(
         fmt::format("group {} owns slot {}, but has no leader: start a majority of its members. If "
-                    "they are gone for good, use --lost {} (docs/rescue.md)",
+                    "they are gone for good, use --lost {} (docs/disaster-recovery.md)",
                     owner, slot, fmt::join(silent, ",")));
   }
   return absl::UnavailableError(

@@ -1,4 +1,5 @@
-// Works out the catalog of a lost meta group from what the kv servers know (docs/recover.md).
+// Works out the catalog of a lost meta group from what the kv servers know
+// (docs/disaster-recovery.md).
 #pragma once
 
 #include <cstdint>

@@ -35,23 +35,23 @@ std::vector<std::string> RecoveryNotes(const catalog::Catalog& catalog,
                                        const std::map<uint64_t, std::set<std::string>>& answered) {
   std::vector<std::string> notes;
   for (const catalog::Move& move : catalog.moves()) {
-    notes.push_back(
-        fmt::format("move {} from group {} to group {} is cancelled with {} slots left; {}",
-                    move.index(), move.from(), move.to(), move.slots_size(),
-                    catalog.plan_due() ? "the rebalance then goes on" : "repeat it afterwards"));
+    notes.push_back(fmt::format(
+        "slot migration {} from group {} to group {} is cancelled with {} slots left; {}",
+        move.index(), move.from(), move.to(), move.slots_size(),
+        catalog.plan_due() ? "the rebalance then continues" : "repeat it afterwards"));
   }
   for (const catalog::Group& group : catalog.groups()) {
     if (group.state() == catalog::Group::REGISTERED) continue;
     if (group.state() == catalog::Group::ABANDONED) {
-      notes.push_back(fmt::format(
-          "group {} is abandoned for good, even if its members come back. kdbctl rescue must "
-          "follow, and may lose its last writes",
-          group.gid()));
+      notes.push_back(
+          fmt::format("group {} is abandoned for good, even if its members come back. A "
+                      "quorum-loss recovery must follow, and may lose the group's last writes",
+                      group.gid()));
       continue;
     }
     if (!groups.contains(group.gid())) {
       notes.push_back(
-          fmt::format("group {} has no leader; it is kept as the catalog has it", group.gid()));
+          fmt::format("group {} has no leader; its catalog entry stays unchanged", group.gid()));
       continue;
     }
     const auto heard = answered.find(group.gid());

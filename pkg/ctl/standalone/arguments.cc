@@ -10,6 +10,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
+#include "pkg/acl/disabled_commands.h"
 #include "pkg/base/damage.h"
 #include "pkg/base/size_text.h"
 #include "pkg/base/status.h"
@@ -23,27 +24,37 @@
 namespace kdb::ctl {
 
 const char* const kStandaloneHelp =
-    R"(Run one durable node for Redis clients, in the foreground.
+    R"(Run one durable node for Redis clients, in the foreground
+
 Usage: kdbctl standalone [REDIS_CONF] --dir DIR [OPTIONS]
 
 Options:
   --dir DIR             Directory of the data (required)
   --port PORT           Port for Redis clients [6379]
-  --bind HOST...        Addresses of that port; *: all [127.0.0.1 ::1] (Env:KDB_BIND)
-  --password-file FILE  File with the password (Env:KDB_PASSWORD_FILE); or set KDB_PASSWORD
+  --bind HOST...        Addresses of that port; *: all [127.0.0.1 ::1] (env KDB_BIND)
+  --password-file FILE  File with the password (env KDB_PASSWORD_FILE); or set KDB_PASSWORD
   --maxmemory SIZE      Memory to size the caches for [the container's limit]
   --database-limit DATABASE SIZE [refuse|evict] [yes]
                         Limit one of the databases 1 to 15, as in 2 5gb evict; may be repeated.
-                        It is stored, and the size none removes it. yes confirms it for stored keys
+                        The limit is stored; the size none removes it. The word yes confirms a
+                        limit that affects stored keys
+  --disable-commands LIST
+                        Commands that no user may run, as in FLUSHALL,FLUSHDB
   --log-level LEVEL     trace, debug, info, warn or error [info]
-  --internal-port PORT  First of the ports on loopback, if they are free (Env:KDB_INTERNAL_PORT)
-  --binaries DIR        Directory of the server programs [that of kdbctl]
+  --internal-port PORT  First loopback port of the internal servers (env KDB_INTERNAL_PORT)
+  --binaries DIR        Directory of the server programs [kdbctl's directory]
   --accept-data-loss    Start although the disk has lost the newest writes; use it once
   --kv-flag=FLAG        Extra argument for kdb-kv; may be repeated
-  --proxy-flag=FLAG     The same for kdb-proxy
+  --proxy-flag=FLAG     Extra argument for kdb-proxy; may be repeated
 
-Settings of redis-server work (--requirepass, --maxclients), are noted as needless
-(--appendonly, --save), or are refused with the reason. A first start imports DIR/dump.rdb.
+Settings of redis-server either work (--requirepass, --maxclients), are logged as having no effect
+(--appendonly, --save), or are refused with a reason. The first start imports DIR/dump.rdb.
+
+Examples:
+  # Serve clients on this machine only
+  kdbctl standalone --dir ./data
+  # Serve the network, with a password
+  kdbctl standalone --dir ./data --bind '*' --password-file ./password
 )";
 
 namespace {
@@ -67,6 +78,13 @@ absl::Status AddDatabaseLimit(const std::vector<std::string>& values, Standalone
   const auto change = ParseLimitSetting(fmt::format("{}", fmt::join(values, " ")));
   if (!change.ok()) return WithContext("--database-limit", change.status());
   options->limits[change->number()] = *change;
+  return absl::OkStatus();
+}
+
+absl::Status DisableCommands(const std::vector<std::string>& values, StandaloneOptions* options) {
+  KDB_ASSIGN_OR_RETURN(const std::vector<std::string> names,
+                       acl::ParseDisabledCommands(fmt::format("{}", fmt::join(values, " "))));
+  options->disabled_commands.insert(names.begin(), names.end());
   return absl::OkStatus();
 }
 
@@ -168,6 +186,10 @@ absl::Status ApplyDirective(const Directive& directive, StandaloneOptions* optio
         "requirepass is inside the value of --{}: write --requirepass as its own argument", name));
   }
   if (name == "database-limit") return AddDatabaseLimit(values, options);
+  if (name == "disable-commands" ||
+      (name == "rename-command" && values.size() == 2 && values[1].empty())) {
+    return DisableCommands(values, options);
+  }
   if (name == "bind") return SetBind(values, options);
   const absl::StatusOr<bool> applied = ApplyValue(name, values.empty() ? "" : values[0], options);
   if (applied.ok() && !*applied) {
@@ -193,6 +215,10 @@ absl::Status ApplyDirectives(std::vector<Directive> directives, StandaloneOption
     const absl::Status status = ApplyDirective(directive, options, &needless);
     if (!status.ok())
       return directive.origin.empty() ? status : WithContext(directive.origin, status);
+  }
+  if (!options->disabled_commands.empty()) {
+    options->notes.push_back(
+        fmt::format("disabled commands: {}", fmt::join(options->disabled_commands, ", ")));
   }
   for (const auto& [reason, names] : needless) {
     options->notes.push_back(fmt::format("{} {} no effect: {}", fmt::join(names, ", "),

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -42,6 +43,7 @@ struct StandaloneOptions {
   uint64_t max_memory = 0;                      // bytes; 0: not given
   std::optional<std::string> key_events;        // of --notify-keyspace-events
   std::map<uint32_t, limitspb::Change> limits;  // of --database-limit, by database
+  std::set<std::string> disabled_commands;      // full names in lower case
   std::string log_level = "info";
   std::string binaries;  // directory of the servers' programs; empty: that of kdbctl
   std::vector<std::string> kv_flags;

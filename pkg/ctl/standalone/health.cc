@@ -41,7 +41,7 @@ absl::StatusOr<std::string> FindStandaloneDir() {
   }
   if (dirs.size() > 1) return absl::InvalidArgumentError("several standalones run: give --dir");
   if (!dirs.empty()) return dirs.front();
-  return starting ? absl::UnavailableError("it is starting")
+  return starting ? absl::UnavailableError("the node is starting")
                   : absl::NotFoundError("no standalone runs here");
 }
 
@@ -56,7 +56,7 @@ absl::Status StandaloneHealth::Check() {
   Target target;
   {
     MutexLock lock(mu_);
-    if (!target_) return absl::UnavailableError("it is starting");
+    if (!target_) return absl::UnavailableError("the node is starting");
     target = *target_;
   }
   if (target.may_write) {
@@ -70,18 +70,16 @@ absl::Status StandaloneHealth::Check() {
   return ProbeHttp(target.ports.proxy_admin(), "/readyz");
 }
 
-absl::Status RunHealth(const std::string& dir, bool if_running) {
+absl::StatusOr<std::string> RunHealth(const std::string& dir, bool if_running) {
   const absl::StatusOr<std::string> found = dir.empty() ? FindStandaloneDir() : dir;
   if (if_running && absl::IsNotFound(found.status())) {
-    fmt::print("not checked: no standalone runs here\n");
-    return absl::OkStatus();
+    return "not checked: no standalone runs here\n";
   }
   KDB_RETURN_IF_ERROR(found.status());
   KDB_ASSIGN_OR_RETURN(const StandaloneState state,
                        StandaloneDir::OfRunning(*NewPosixFileSystem(), *found));
   KDB_RETURN_IF_ERROR(ProbeHttp(InternalPorts{state.internal_port}.supervisor(), "/readyz"));
-  fmt::print("healthy\n");
-  return absl::OkStatus();
+  return "healthy\n";
 }
 
 }  // namespace kdb::ctl

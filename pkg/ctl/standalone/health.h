@@ -32,8 +32,8 @@ class StandaloneHealth {
   std::optional<Target> target_ ABSL_GUARDED_BY(mu_);
 };
 
-// Asks the standalone in `dir`, or the only one on this machine if that is empty, and prints the
+// Asks the standalone in `dir`, or the only one on this machine if that is empty, and returns the
 // answer. With `if_running`, it is OK if no standalone runs.
-absl::Status RunHealth(const std::string& dir, bool if_running);
+absl::StatusOr<std::string> RunHealth(const std::string& dir, bool if_running);
 
 }  // namespace kdb::ctl

@@ -62,6 +62,9 @@ absl::StatusOr<std::optional<std::vector<Directive>>> DirectivesOfVariable(
   if (setting == "PORT_NUMBER") return Directives{{.name = "port", .values = {value}}};
   if (setting == "DATA_DIR") return Directives{{.name = "dir", .values = {value}}};
   if (setting == "OVERRIDES_FILE") return Directives{{.name = "include", .values = {value}}};
+  if (setting == "DISABLE_COMMANDS") {
+    return Directives{{.name = "disable-commands", .values = {value}}};
+  }
   if (setting == "ALLOW_REMOTE_CONNECTIONS") {
     return Directives{{.name = "bind", .values = {MeansYes(value) ? "*" : "127.0.0.1"}}};
   }
@@ -91,12 +94,7 @@ absl::StatusOr<std::vector<Directive>> DirectivesOfImage(const Variables& variab
     if (setting.empty() || value.empty() || IsPasswordSetting(setting)) continue;
     auto directives = DirectivesOfVariable(setting, value);
     if (!directives.ok()) return WithContext(name, directives.status());
-    if (setting == "DISABLE_COMMANDS") {
-      notes->push_back(fmt::format(
-          "{} has no effect, so those commands work: forbid them with ACL SETUSER", name));
-    } else if (!directives->has_value()) {
-      unread.push_back(Printable(name));
-    }
+    if (!directives->has_value()) unread.push_back(Printable(name));
     for (Directive& directive : directives->value_or(std::vector<Directive>())) {
       directive.origin = name;
       all.push_back(std::move(directive));

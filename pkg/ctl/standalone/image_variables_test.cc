@@ -52,6 +52,22 @@ TEST(ImageVariables, AreRefusedIfUsersWouldRelyOnThem) {
   }
 }
 
+TEST(ImageVariables, DisabledCommandsAddUp) {
+  const auto options = ParseInImage({{"VALKEY_DISABLE_COMMANDS", "FLUSHDB, flushall"}},
+                                    {"--rename-command", "KEYS", ""});
+  EXPECT_THAT(options->disabled_commands, ElementsAre("flushall", "flushdb", "keys"));
+  EXPECT_THAT(ParseInImage({{"REDIS_DISABLE_COMMANDS", "FLUSHAL"}}).status().ToString(),
+              HasSubstr("REDIS_DISABLE_COMMANDS: 'flushal' is not a command"));
+  EXPECT_FALSE(ParseInImage({}, {"--rename-command", "KEYS", "other"}).ok());
+}
+
+TEST(ImageVariables, AMistypedOptionGetsTheNearestName) {
+  EXPECT_THAT(ParseInImage({{"REDIS_ARGS", "--prot 1"}}).status().ToString(),
+              HasSubstr("did you mean port?"));
+  EXPECT_THAT(ParseInImage({}, {"--max-memory", "1gb"}).status().ToString(),
+              HasSubstr("did you mean --maxmemory?"));
+}
+
 TEST(ImageVariables, AllOthersAreNamed) {
   EXPECT_THAT(ParseInImage({{"REDIS_DISABLE_COMMANDS", "FLUSHALL"},
                             {"REDIS_TLS_ENABLED", "no"},
@@ -59,8 +75,8 @@ TEST(ImageVariables, AllOthersAreNamed) {
                             {"REDIS_EMPTY", ""},
                             {"HOME", "/"}})
                   ->notes,
-              ElementsAre(HasSubstr("REDIS_DISABLE_COMMANDS has no effect"),
-                          "not read: REDIS_TLS_ENABLED, VALKEY_\\x0a"));
+              ElementsAre(HasSubstr("not read: REDIS_TLS_ENABLED, VALKEY_\\x0a"),
+                          "disabled commands: flushall"));
 }
 
 }  // namespace

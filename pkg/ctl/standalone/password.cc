@@ -107,10 +107,10 @@ absl::StatusOr<std::string> CheckDefaultUser(const metapb::UsersReply& users, bo
   const std::string cure = fmt::format("kdbctl --meta {} user delete default", meta_address);
   const bool open = user.enabled() && user.nopass();
   if (open && has_password) {
-    return absl::FailedPreconditionError(fmt::format(
-        "the password would not count, because ACL SETUSER gave the user default nopass: start "
-        "once without a password, and run {}",
-        cure));
+    return absl::FailedPreconditionError(
+        fmt::format("the password would be ignored, because ACL SETUSER gave the user default "
+                    "nopass: start once without a password, and run {}",
+                    cure));
   }
   if (open) return std::string("no password: ACL SETUSER gave the user default nopass");
   if (!has_password) {
@@ -120,8 +120,8 @@ absl::StatusOr<std::string> CheckDefaultUser(const metapb::UsersReply& users, bo
         cure);
   }
   return fmt::format(
-      "the given password does not count, because ACL SETUSER has redefined the user default; to "
-      "undo that, run {}",
+      "the given password is ignored, because ACL SETUSER has redefined the user default; to undo "
+      "that, run {}",
       cure);
 }
 

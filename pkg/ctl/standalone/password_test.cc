@@ -63,7 +63,7 @@ TEST(StandalonePassword, IsNotOverriddenInSilence) {
   catalog::User* user = users.add_users();
   user->set_name("default");
   user->set_rules("off");
-  EXPECT_THAT(*CheckDefaultUser(users, true, "m:1"), HasSubstr("does not count"));
+  EXPECT_THAT(*CheckDefaultUser(users, true, "m:1"), HasSubstr("is ignored"));
   user->set_rules("on nopass");
   EXPECT_THAT(*CheckDefaultUser(users, false, "m:1"), HasSubstr("no password"));
   EXPECT_TRUE(absl::IsFailedPrecondition(CheckDefaultUser(users, true, "m:1").status()));

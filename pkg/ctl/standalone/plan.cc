@@ -137,6 +137,10 @@ ChildSpec StandalonePlan::Proxy(const std::string& cluster_id) const {
   if (!password_path.empty()) fixed.push_back("--password-file=" + password_path);
   // `docker stop` kills after 10 s, and the other servers stop after this one.
   std::vector<std::string> defaults = {"--drain=3s", "--kv-listen=" + ports.kv_api()};
+  if (!options.disabled_commands.empty()) {
+    defaults.push_back(
+        fmt::format("--disable-commands={}", fmt::join(options.disabled_commands, ",")));
+  }
   if (memory.max_value != 0) {
     defaults.push_back(fmt::format("--max-bulk={}", memory.max_value));
     defaults.push_back(fmt::format("--max-request={}", 2 * memory.max_value));
@@ -151,16 +155,22 @@ ChildSpec StandalonePlan::Proxy(const std::string& cluster_id) const {
                          WithOverrides(defaults, options.proxy_flags));
 }
 
-ChildSpec StandalonePlan::ImportProxy(const std::string& cluster_id) const {
+ChildSpec StandalonePlan::SetupProxy(const std::string& cluster_id) const {
   StandalonePlan plan = *this;
   plan.listen = {ports.kv_api()};
-  plan.password_path.clear();
+  plan.options.disabled_commands.clear();
   std::erase_if(plan.options.proxy_flags, [](const std::string& flag) {
     return !flag.starts_with("--max-") || flag.starts_with("--max-clients");
   });
   ChildSpec proxy = plan.Proxy(cluster_id);
   std::erase(proxy.argv, "--kv-listen=" + ports.kv_api());
   return proxy;
+}
+
+ChildSpec StandalonePlan::ImportProxy(const std::string& cluster_id) const {
+  StandalonePlan plan = *this;
+  plan.password_path.clear();
+  return plan.SetupProxy(cluster_id);
 }
 
 ChildSpec StandalonePlan::Import(const std::string& dump) const {

@@ -62,6 +62,8 @@ struct StandalonePlan {
   ChildSpec Meta() const;
   ChildSpec Kv() const;
   ChildSpec Proxy(const std::string& cluster_id) const;
+  // Serves only the supervisor, on the KV API's port, and disables no command.
+  ChildSpec SetupProxy(const std::string& cluster_id) const;
   // A proxy for Import alone. It has the limits of the real one, but no port for clients.
   ChildSpec ImportProxy(const std::string& cluster_id) const;
   ChildSpec Import(const std::string& dump) const;

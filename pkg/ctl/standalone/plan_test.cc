@@ -33,6 +33,14 @@ TEST(StandalonePlan, SharesTheMemoryLimit) {
   EXPECT_THAT(ShareMemory(kLimit / 2, 0).status().ToString(), HasSubstr("raise it"));
 }
 
+TEST(StandalonePlan, DisablesCommandsOnlyForClients) {
+  StandalonePlan plan;
+  plan.options.disabled_commands = {"config", "restore"};
+  EXPECT_THAT(plan.Proxy("id").argv, Contains("--disable-commands=config,restore"));
+  EXPECT_THAT(plan.SetupProxy("id").argv, Not(Contains(HasSubstr("disable"))));
+  EXPECT_THAT(plan.ImportProxy("id").argv, Not(Contains(HasSubstr("disable"))));
+}
+
 TEST(StandalonePlan, ImportsThroughAProxyThatClientsDoNotReach) {
   StandalonePlan plan;
   plan.ports = {12600};

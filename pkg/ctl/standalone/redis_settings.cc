@@ -9,6 +9,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_split.h"
 #include "pkg/acl/user.h"
+#include "pkg/base/nearest_name.h"
 
 namespace kdb::ctl {
 namespace {
@@ -22,7 +23,8 @@ struct RedisSettings {
 constexpr RedisSettings kRefusedSettings[] = {
     {"replicaof slaveof master* primary* sentinel", "for replicas, run a cluster"},
     {"cluster-enabled", "for clients of Redis Cluster, use --proxy-flag=--redis-mode=cluster"},
-    {"aclfile user rename-command", "create users with ACL SETUSER, which is durable"},
+    {"rename-command", "use --disable-commands, or create users with ACL SETUSER"},
+    {"aclfile user", "create users with ACL SETUSER, which is durable"},
     {"tls-*", "for TLS, use --proxy-flag=--client-tls-dir=DIR"},
     {"loadmodule", "modules do not exist here, so remove it"},
     {"unixsocket*", "connect by TCP"},
@@ -39,6 +41,7 @@ constexpr RedisSettings kNeedlessSettings[] = {
     {"daemonize supervised pidfile logfile log-* syslog-* always-show-logo set-proc-title "
      "proc-title-template crash-* hide-user-data-from-log",
      "it runs in the foreground and logs to standard output"},
+    {"json", "a standalone prints only its log"},
     {"databases", "there are always 16 databases"},
     {"repl-* replica-* slave-* min-replicas-* min-slaves-* dual-channel-* cluster-*",
      "a standalone has no replicas"},
@@ -52,6 +55,11 @@ constexpr RedisSettings kNeedlessSettings[] = {
      "bgsave-cpulist extended-redis-compatibility",
      "it tunes Redis only"},
 };
+
+constexpr char kSuggestedSettings[] =
+    "dir port bind password-file maxmemory database-limit disable-commands log-level internal-port "
+    "binaries accept-data-loss kv-flag proxy-flag requirepass maxclients notify-keyspace-events "
+    "dbfilename include appendonly save help version";
 
 bool NamesSetting(const RedisSettings& settings, std::string_view name) {
   const std::vector<std::string> patterns = absl::StrSplit(std::string(settings.names), ' ');
@@ -93,10 +101,12 @@ absl::StatusOr<std::string_view> WhyNeedless(const Directive& directive,
   for (const RedisSettings& settings : kNeedlessSettings) {
     if (NamesSetting(settings, name)) return settings.reason;
   }
+  std::vector<std::string> known = absl::StrSplit(kSuggestedSettings, ' ');
+  for (std::string& each : known) each.insert(0, dashes);
   // A missing space would make the password a part of the name.
-  return absl::InvalidArgumentError(
-      fmt::format("{}{} is not an option: remove it, or see kdbctl standalone --help", dashes,
-                  name.starts_with("requirepass") ? "requirepass..." : name));
+  return absl::InvalidArgumentError(fmt::format(
+      "{}{} is not an option{}: remove it, or see kdbctl standalone --help", dashes,
+      name.starts_with("requirepass") ? "requirepass..." : name, DidYouMean(name, known)));
 }
 
 }  // namespace kdb::ctl

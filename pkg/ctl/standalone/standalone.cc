@@ -61,6 +61,10 @@ class Standalone {
       const absl::Status imported = ImportDump();
       if (!imported.ok()) return absl::IsCancelled(imported) ? absl::OkStatus() : imported;
     }
+    if (MustPresetKeyEvents()) {
+      const absl::Status set = PresetKeyEvents();
+      if (!set.ok()) return absl::IsCancelled(set) ? absl::OkStatus() : set;
+    }
     StartMembers(/*restart=*/true);
     absl::Status status = Start();
     if (status.ok()) status = Watch();
@@ -211,6 +215,35 @@ class Standalone {
         "{}; to start empty, or to give flags to kdb-backup import, move the file away", cause));
   }
 
+  bool MustPresetKeyEvents() const {
+    if (!plan_.options.key_events) return false;
+    // The setup proxy would serve the data without these protections.
+    if (plan_.options.HasProxyFlag("--password") || plan_.options.HasProxyFlag("--client-tls")) {
+      return false;
+    }
+    const auto& disabled = plan_.options.disabled_commands;
+    return disabled.contains("config") || disabled.contains("config|set");
+  }
+
+  // The clients' proxy would refuse CONFIG SET, so servers of its own store the setting first.
+  absl::Status PresetKeyEvents() {
+    StartMembers(/*restart=*/false);
+    Formation formation(plan_.ports, [this](auto step) { return Retry(step); });
+    absl::Status status = dir_->state().formed ? formation.Resume() : formation.Found();
+    if (status.ok()) status = dir_->MarkFormed();
+    if (status.ok()) {
+      supervisor_->Add({plan_.SetupProxy(formation.cluster_id())});
+      status = Retry([this] {
+        return ApplyKeyEvents({.ports = plan_.ports,
+                               .address = plan_.ports.kv_api(),
+                               .password = passwords_.empty() ? "" : passwords_.front()});
+      });
+    }
+    status.Update(supervisor_->Stop());
+    supervisor_.reset();
+    return status;
+  }
+
   // The proxy starts last, so a client that can connect can also write.
   absl::Status Start() {
     Formation formation(plan_.ports, [this](auto step) { return Retry(step); });
@@ -227,7 +260,7 @@ class Standalone {
         .address = plan_.listen.front(),
         .password = passwords_.empty() ? "" : passwords_.front(),
         .may_write = !plan_.options.HasProxyFlag("--client-tls")};
-    if (plan_.options.key_events)
+    if (plan_.options.key_events && !MustPresetKeyEvents())
       KDB_RETURN_IF_ERROR(Retry([&] { return ApplyKeyEvents(target); }));
     health_.Watch(target);
     KDB_RETURN_IF_ERROR(Retry([this] {
@@ -326,7 +359,7 @@ class Standalone {
       }
       while (!deaths.empty() && Now() - deaths.front() > kDeathWindow) deaths.pop_front();
       if (deaths.size() >= kMostDeaths) {
-        return absl::UnavailableError(fmt::format("servers ended {} times within {} s: see above",
+        return absl::UnavailableError(fmt::format("servers exited {} times within {} s: see above",
                                                   deaths.size(), kDeathWindow.count()));
       }
     }

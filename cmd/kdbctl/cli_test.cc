@@ -1,0 +1,69 @@
+#include "cmd/kdbctl/cli.h"
+
+#include <gmock/gmock.h>
+
+#include "pkg/config/command_line.h"
+
+namespace kdb {
+namespace {
+
+using ::testing::ContainsRegex;
+using ::testing::HasSubstr;
+using ::testing::Not;
+
+// Returns the help or the error. Runs no command.
+std::string Parse(const std::string& line) {
+  CLI::App app("", "kdbctl");
+  Cli cli(app);
+  try {
+    app.parse(line);
+    return "";
+  } catch (const CLI::CallForHelp&) {
+    return config::HelpPage(app, 0);
+  } catch (const CLI::Error& error) {
+    return config::ExplainError(app, error);
+  }
+}
+
+void CheckExamples(const CLI::App& command) {
+  SCOPED_TRACE(command.get_name());
+  constexpr std::string_view kStart = "  kdbctl ";
+  std::vector<std::string> examples;
+  for (const std::string& line : CLI::detail::split(command.get_footer(), '\n')) {
+    if (line.starts_with(kStart)) examples.push_back(line.substr(kStart.size()));
+  }
+  ASSERT_FALSE(examples.empty());
+  EXPECT_THAT(examples[0], Not(ContainsRegex("--accept-data-loss|--yes|--fresh|evict")));
+  if (command.get_option_no_throw("--dry-run") != nullptr) {
+    EXPECT_THAT(examples[0], HasSubstr("--dry-run"));
+  }
+  for (const std::string& example : examples) {
+    EXPECT_EQ(Parse(example + " --json"), "") << example;
+    EXPECT_EQ(Parse("--json " + example), "") << example;
+  }
+  for (const CLI::App* child : command.get_subcommands({})) CheckExamples(*child);
+}
+
+TEST(CliTest, EveryCommandHasValidExamplesAndTakesJson) {
+  CLI::App app;
+  const Cli cli(app);
+  for (const CLI::App* command : app.get_subcommands({})) CheckExamples(*command);
+}
+
+TEST(CliTest, EveryCommandIsListedUnderATask) {
+  EXPECT_THAT(Parse("--help"), HasSubstr("Inspect:\n  status "));
+  EXPECT_THAT(Parse("--help"), Not(ContainsRegex("Commands:|UINT|TEXT")));
+}
+
+TEST(CliTest, TheRescueExampleBoundsTheLoss) {
+  EXPECT_THAT(Parse("rescue --help"), HasSubstr("--whole-until 2=TIME --accept-data-loss"));
+}
+
+TEST(CliTest, ATypoGetsTheNearestName) {
+  EXPECT_THAT(Parse("member repalce 1 2 a:1"), HasSubstr("did you mean replace?"));
+  EXPECT_THAT(Parse("moves cancle"), HasSubstr("did you mean cancel?"));
+  EXPECT_THAT(Parse("rebalance --dryrun"), HasSubstr("did you mean --dry-run?"));
+}
+
+}  // namespace
+}  // namespace kdb
