@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/cord.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
 #include "pkg/redis/table/internal_commands.h"
@@ -13,7 +14,10 @@
 namespace kdb::routing {
 namespace {
 
-absl::StatusOr<ImportSender::Answer> ParseImportReply(std::string_view reply, ReplyKind kind) {
+constexpr char kLeaderlessPayload[] = "kdb.routing/leaderless";
+
+absl::StatusOr<ImportSender::Answer> ParseImportReply(std::string_view reply, ReplyKind kind,
+                                                      bool leaderless) {
   constexpr size_t kFrame = 3;  // the type's byte and the newline
   const std::string text(reply.size() < kFrame ? reply : reply.substr(1, reply.size() - kFrame));
   const std::vector<std::string> words = absl::StrSplit(text, ' ');
@@ -29,10 +33,20 @@ absl::StatusOr<ImportSender::Answer> ParseImportReply(std::string_view reply, Re
   if (text.starts_with(wire::kImportStale) || text.starts_with("ERR")) {
     return absl::FailedPreconditionError(text);
   }
-  return absl::UnavailableError(text);
+  return leaderless ? LeaderlessError(text) : absl::UnavailableError(text);
 }
 
 }  // namespace
+
+absl::Status LeaderlessError(std::string_view message) {
+  absl::Status status = absl::UnavailableError(std::string(message));
+  status.SetPayload(kLeaderlessPayload, absl::Cord());
+  return status;
+}
+
+bool IsLeaderless(const absl::Status& status) {
+  return status.GetPayload(kLeaderlessPayload).has_value();
+}
 
 ImportSender::ImportSender(ShardLinkFactory& links, Executor& executor, const Clock& clock,
                            Random random)
@@ -55,8 +69,10 @@ void ImportSender::Send(uint64_t gid, const wire::Import& import, Done done) {
       import.kind == wire::ImportKind::kOwn ? redis::kKdbOwn : redis::kKdbImport;
   const std::string argument = wire::EncodeImport(import);
   router_.SubmitToGroup(gid, command, {command.name, argument}, order_,
-                        [finish = std::move(finish)](const Reply& reply) mutable {
-                          finish(ParseImportReply(reply.bytes, reply.kind));
+                        [this, gid, finish = std::move(finish)](const Reply& reply) mutable {
+                          const bool leaderless =
+                              reply.kind == ReplyKind::kTimeout && !router_.ViewOf(gid).has_leader;
+                          finish(ParseImportReply(reply.bytes, reply.kind, leaderless));
                         });
 }
 

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <string_view>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
@@ -12,6 +13,10 @@
 #include "pkg/wire/import.h"
 
 namespace kdb::routing {
+
+// Returns UNAVAILABLE for an op that timed out while its group had no leader.
+absl::Status LeaderlessError(std::string_view message);
+bool IsLeaderless(const absl::Status& status);
 
 // Not thread-safe: all of it runs on the executor.
 class ImportSender {
