@@ -20,15 +20,10 @@ bool UsesSelectedDatabase(const redis::Command& command) {
          (command.has_keys() && command.keys[0].flags != redis::kNotKey);
 }
 
-// These read database 0, whichever one is selected.
-bool ReadsClusterSlot(const redis::Command& command) {
-  return command.name == "cluster|getkeysinslot" || command.name == "cluster|countkeysinslot";
-}
-
 // With BCAST, a client gets the names of the keys that change in any database.
 bool UsesAllDatabases(const redis::Command& command, std::span<const std::string_view> args) {
   if (command.reach == redis::Reach::kAll) return true;
-  return command.name == "client|tracking" && std::ranges::any_of(args, [](std::string_view arg) {
+  return command.is(redis::kTracksKeys) && std::ranges::any_of(args, [](std::string_view arg) {
            return redis::EqualsIgnoreCase(arg, "bcast");
          });
 }
@@ -77,7 +72,7 @@ std::optional<int> DatabaseRule::Check(const redis::Command& command,
     const absl::StatusOr<redis::CopyOptions> copy = redis::ParseCopy(args, selected);
     allowed &= !copy.ok() || Allows(copy->database);
   }
-  if (ReadsClusterSlot(command)) allowed &= Allows(0);
+  if (command.is(redis::kReadsClusterSlot)) allowed &= Allows(0);
   if (UsesAllDatabases(command, args)) {
     for (uint8_t i = 0; i < redis::kDatabases; ++i) allowed &= Allows(i);
   }

@@ -38,7 +38,7 @@ enum Flag : uint32_t {
 };
 
 // Facts about a command that only we need.
-enum Trait : uint32_t {
+enum Trait : uint64_t {
   kProxiesOnly = 1u << 0,          // no client or script can name it
   kQuick = 1u << 1,                // its work in the log is bounded by its arguments
   kQuickWithoutOptions = 1u << 2,  // the same if it has the fewest arguments
@@ -75,6 +75,9 @@ enum Trait : uint32_t {
   // It can add an element to a list, a sorted set or a stream, and so wake a blocked client.
   kPushes = 1u << 30,
   kExpiresKey = 1u << 31,  // it only sets or removes the expiry of its key
+  // It reads a slot of database 0, whichever database is selected.
+  kReadsClusterSlot = 1ull << 32,
+  kTracksKeys = 1ull << 33,  // with the option BCAST, it reveals key names of all databases
 };
 
 // ACL categories, in the order in which Redis lists them.
@@ -134,7 +137,7 @@ struct KeySpec {
 // Appends the positions of the keys that follow a keyword. `args` has the command's arity.
 using KeyFinder = void (*)(std::span<const std::string_view> args, std::vector<int>* positions);
 
-// Says whether a call has an option that is newer than its command. `args` has the command's arity.
+// Says whether a call has certain options. `args` has the command's arity.
 using FormTest = bool (*)(std::span<const std::string_view> args);
 
 // Where a command has a Unix time, which shard groups convert to or from log time.
@@ -177,6 +180,16 @@ enum class Pop : uint8_t {
   kScoredMany,   // it replies with the key and an array of pairs
   kStream,       // XREAD: it takes nothing, and reads all its keys at once
   kStreamGroup,  // XREADGROUP: its entries stay pending
+};
+
+// How a live migration treats a command in Redis's replication stream (replay.h).
+enum class Replay : uint8_t {
+  kAsIs,
+  kSkip,             // it changes nothing that a migration keeps
+  kByKey,            // its keys, each with its value if any, can be sent separately
+  kWithoutProducer,  // XADD: the options IDMP and IDMPAUTO are dropped
+  kWholeDatabases,   // refused: it flushes or swaps databases
+  kResharding,       // refused: the source is migrating slots
 };
 
 // Where a command runs and how the proxy treats its parts.
@@ -233,7 +246,7 @@ struct Command {
   int key_count_at = 0;
   // It may change data, although COMMAND INFO does not call it a write: EVAL.
   bool may_write = false;
-  uint32_t traits = 0;
+  uint64_t traits = 0;
   // The key event of a string that it stores, and the class of its events.
   std::string_view event = "set";
   EventClass event_class = kGenericEvents;
@@ -251,6 +264,15 @@ struct Command {
   // Calls that pass this test need the apply level `form_level` instead of `level`.
   FormTest is_newer_form = nullptr;
   uint32_t form_level = 0;
+  // If not 0, the command ends with a list of elements that it looks up one by one. Each element
+  // has this many arguments.
+  uint8_t element_arguments = 0;
+  Replay replay = Replay::kAsIs;
+  // Calls that pass this test may store a different result than Redis does.
+  FormTest is_inexact = nullptr;
+  // A call with at least this many arguments may give a key an expiry that the call does not state
+  // as a Unix time: a relative one, or another key's. 0: no call does.
+  uint8_t relative_expiry_from = 0;
 
   bool has_keys() const { return first_key != 0 || key_count_at != 0 || find_keys != nullptr; }
   bool is(Trait trait) const { return (traits & trait) != 0; }

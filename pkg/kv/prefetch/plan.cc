@@ -24,18 +24,6 @@ bool HasBoundedDryRun(const redis::Command& command) {
          command.is(redis::kQuick) || command.is(redis::kQuickWithoutOptions);
 }
 
-// Returns how many arguments each element has, if the command ends with a list of elements that
-// it looks up one by one. Otherwise it returns 0.
-size_t ArgumentsPerElement(const redis::Command& command) {
-  constexpr std::pair<std::string_view, size_t> kLists[] = {
-      {"geopos", 1},     {"hdel", 1}, {"hmget", 1}, {"hmset", 2},   {"hset", 2}, {"sadd", 1},
-      {"smismember", 1}, {"srem", 1}, {"zadd", 2},  {"zmscore", 1}, {"zrem", 1}};
-  for (const auto& [name, arguments] : kLists) {
-    if (command.name == name) return arguments;
-  }
-  return 0;
-}
-
 class PrefetchPlanner {
  public:
   std::vector<PlannedCommand> Plan(std::string_view bytes) && {
@@ -90,7 +78,7 @@ class PrefetchPlanner {
   // Cuts a long list of elements from its end, so that ZADD's options stay in the first part.
   void CutIntoParts(size_t at) {
     constexpr size_t kElementsOfPart = 8;
-    const size_t step = kElementsOfPart * ArgumentsPerElement(*plan_[at].command);
+    const size_t step = kElementsOfPart * plan_[at].command->element_arguments;
     while (step > 0 && plan_[at].args.size() > 2 * step && plan_.size() < kMaxPlannedCommands) {
       auto& [command, args, database, not_after_ms] = plan_[at];
       wire::CommandArgs part{args[0], args[1]};

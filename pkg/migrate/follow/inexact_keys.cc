@@ -1,11 +1,9 @@
 #include "pkg/migrate/follow/inexact_keys.h"
 
-#include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "pkg/migrate/follow/write.h"
 #include "pkg/redis/command.h"
 #include "pkg/redis/databases.h"
 
@@ -15,27 +13,9 @@ namespace {
 constexpr size_t kMaxInexactBytes = 4 << 20;
 constexpr size_t kBytesPerInexactKey = 80;
 
-// Reads the options of XADD or XTRIM, but not the entry.
-bool TrimsByReferences(Args args) {
-  for (size_t i = 2; i < args.size(); ++i) {
-    if (IsAnyOf(args[i], {"acked", "delref"})) return true;
-    if (i + 1 < args.size() && IsAnyOf(args[i], {"maxlen", "minid", "limit", "idmp", "idmpauto"})) {
-      i += IsAnyOf(args[i], {"idmp"}) || IsAnyOf(args[i + 1], {"=", "~"}) ? 2 : 1;
-    } else if (!IsAnyOf(args[i], {"nomkstream", "keepref"})) {
-      break;
-    }
-  }
-  return false;
-}
-
 bool MayDiffer(Args args) {
-  const auto has = [&](Words options) {
-    return std::ranges::any_of(args, [&](std::string_view word) { return IsAnyOf(word, options); });
-  };
-  if (IsAnyOf(args[0], {"sort"})) return has({"alpha", "by"});
-  if (IsAnyOf(args[0], {"geosearchstore", "georadius", "georadiusbymember"}))
-    return has({"any", "storedist"});
-  return IsAnyOf(args[0], {"xadd", "xtrim"}) && TrimsByReferences(args);
+  const redis::Command* row = redis::FindCommand(args[0]);
+  return row != nullptr && row->is_inexact != nullptr && row->is_inexact(args);
 }
 
 }  // namespace
@@ -52,7 +32,8 @@ void InexactKeys::Note(Args args, uint8_t database) {
 
   if (may_differ) {
     // Only the destination can differ, and the other key may be large.
-    AddLocked(args[IsAnyOf(args[0], {"geosearchstore"}) ? 1 : positions.back()], database);
+    const bool stores_in_first = (row->keys[0].flags & redis::kOW) != 0;
+    AddLocked(args[stores_in_first ? positions.front() : positions.back()], database);
     return;
   }
   std::vector<std::pair<std::string_view, uint8_t>> used;

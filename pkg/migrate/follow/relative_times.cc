@@ -13,9 +13,7 @@ namespace {
 
 // A renamed key counts too: the source no longer knows the expiry under the old name.
 bool MaySetRelativeTime(const redis::Command& row, Args args) {
-  constexpr std::string_view kNames[] = {"expire",  "pexpire", "setex",    "psetex", "getex",
-                                         "restore", "rename",  "renamenx", "copy",   "move"};
-  return row.name == "set" ? args.size() > 4 : std::ranges::count(kNames, row.name) > 0;
+  return row.relative_expiry_from != 0 && args.size() >= row.relative_expiry_from;
 }
 
 // Reads the replies to TIME and PTTL. Returns 0 if the key has no expiry.
@@ -23,8 +21,12 @@ absl::StatusOr<int64_t> ReadRealExpiry(Peer& source) {
   KDB_ASSIGN_OR_RETURN(const Answer time, source.Next("TIME"));
   KDB_ASSIGN_OR_RETURN(const Answer left, source.Next("PTTL"));
   if (left.number == compare::kNoExpiry) return 0;
-  const int64_t now_ms = resp::ParseInteger(time[0].text).value_or(0) * 1000 +
-                         resp::ParseInteger(time[1].text).value_or(0) / 1000;
+  const int64_t seconds = resp::ParseInteger(time[0].text).value_or(-1);
+  const int64_t micros = resp::ParseInteger(time[1].text).value_or(-1);
+  if (seconds < 0 || seconds > UINT32_MAX || micros < 0) {
+    return absl::FailedPreconditionError("the source's reply to TIME is not a valid time");
+  }
+  const int64_t now_ms = seconds * 1000 + micros / 1000;
   return now_ms + std::min(left.number, INT64_MAX - now_ms);  // a key that is gone becomes due
 }
 

@@ -15,6 +15,7 @@
 #include "pkg/redis/ascii.h"
 #include "pkg/redis/command.h"
 #include "pkg/redis/databases.h"
+#include "pkg/redis/replay.h"
 #include "pkg/resp/integer.h"
 
 namespace kdb::migrate::follow {
@@ -46,11 +47,14 @@ void MakeRepeatable(std::vector<std::string_view>& function) {
 
 // Returns why the command cannot be followed, or nothing. An unknown one has no `row`.
 std::string_view ObjectionTo(Args args, const redis::Command* row, int64_t database) {
-  if (IsAnyOf(args[0], {"flushall", "flushdb", "swapdb"})) {
-    return "an import cannot follow a change of whole databases; avoid it until the switch";
+  const redis::Replay replay = redis::ReplayOf(args[0]);
+  if (replay == redis::Replay::kWholeDatabases) {
+    return "a live migration cannot replay a change of whole databases; avoid the command until "
+           "the cutover";
   }
-  if (IsAnyOf(args[0], {"restore-asking", "trimslots", "cluster"})) {
-    return "that is part of a resharding; let it finish, and move no slots until the switch";
+  if (replay == redis::Replay::kResharding) {
+    return "that is part of a resharding; let the resharding finish, and migrate no slots until "
+           "the cutover";
   }
   if (row == nullptr) {
     return "ERaftKDB lacks that command, which may be a module's; stop using it, and delete keys "
@@ -65,6 +69,17 @@ std::string_view ObjectionTo(Args args, const redis::Command* row, int64_t datab
   return "";
 }
 
+// Returns the position of the first key, or 1 for a script or a command without keys. `args` may
+// be only the start of the command.
+size_t NamedArgument(Args args) {
+  const redis::Command* row = redis::FindCommand(args[0]);
+  if (row != nullptr && !row->subcommands.empty() && args.size() > 1) {
+    row = redis::FindSubcommand(*row, args[1]);
+  }
+  if (row == nullptr || row->is(redis::kEvaluates)) return 1;
+  return static_cast<size_t>(row->first_key != 0 ? row->first_key : row->key_count_at + 1);
+}
+
 }  // namespace
 
 bool IsAnyOf(std::string_view word, Words names) {
@@ -73,9 +88,7 @@ bool IsAnyOf(std::string_view word, Words names) {
 }
 
 bool ChangesNoData(Args args) {
-  return args.empty() ||
-         IsAnyOf(args[0], {"ping", "replconf", "multi", "exec", "publish", "spublish", "script",
-                           "pfdebug", "xcfgset", "xidmprecord"});
+  return args.empty() || redis::ReplayOf(args[0]) == redis::Replay::kSkip;
 }
 
 absl::StatusOr<Write> WriteOf(Args args, int64_t database, int64_t offset) {
@@ -106,7 +119,7 @@ absl::StatusOr<Write> WriteOf(Args args, int64_t database, int64_t offset) {
     write.kind = Write::Kind::kLibrary;
     changed.assign(args.begin(), args.end());
     MakeRepeatable(changed);
-  } else if (row->name == "xadd") {
+  } else if (row->replay == redis::Replay::kWithoutProducer) {
     changed.assign(args.begin(), args.end());
     DropProducer(changed);
   } else if (redis::RunsInSteps(*row) || row->route == redis::Route::kSplitKeys) {
@@ -124,10 +137,14 @@ absl::StatusOr<uint64_t> AppendWrites(Args args, int64_t database, int64_t offse
     KDB_ASSIGN_OR_RETURN(Write write, WriteOf(part, database, offset));
     return writes.emplace_back(std::move(write)).cost;
   };
-  // A source replicates MSETNX only if it has set all keys.
-  const bool has_values = IsAnyOf(args[0], {"mset", "msetnx"}) && args.size() % 2 == 1;
-  if (database != 0 || args.size() <= 2 || !(has_values || IsAnyOf(args[0], {"del", "unlink"})))
+  if (database != 0 || args.size() <= 2) return append(args);
+  const redis::Command* row = redis::FindCommand(args[0]);
+  if (row == nullptr || row->replay != redis::Replay::kByKey ||
+      redis::LacksAValue(*row, args.size())) {
     return append(args);
+  }
+  // A source replicates MSETNX only if it has set all keys.
+  const bool has_values = row->key_step == 2;
   std::array<std::vector<std::string_view>, kLanes> parts;
   for (size_t i = 1; i < args.size(); ++i) {
     std::vector<std::string_view>& part = parts[LaneOf(args[i], 0)];
@@ -148,9 +165,10 @@ std::string NameCommand(Args args, int64_t database) {
   if (args.empty()) return "a command";
   const std::string quoted = QuoteKey(redis::ToUpper(args[0]));
   std::string name = quoted.substr(1, quoted.rfind('"') - 1);
-  const size_t key = IsAnyOf(args[0], {"xgroup", "bitop", "msetex"}) ? 2 : 1;
-  if (key >= args.size() || IsAnyOf(args[0], {"flushall", "swapdb", "cluster", "trimslots"}))
-    return name;
+  const redis::Replay replay = redis::ReplayOf(args[0]);
+  if (replay == redis::Replay::kWholeDatabases || replay == redis::Replay::kResharding) return name;
+  const size_t key = NamedArgument(args);
+  if (key >= args.size()) return name;
   return fmt::format("{} {} in database {}", name, QuoteKey(args[key]), database);
 }
 

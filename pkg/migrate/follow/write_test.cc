@@ -52,6 +52,13 @@ TEST(WriteTest, NamesWhatCannotBeFollowed) {
   EXPECT_THAT(Translated("X\x1b k\x1b"), Not(HasSubstr("\x1b")));
 }
 
+TEST(WriteTest, NamesTheFirstKey) {
+  for (const char* line :
+       {"XGROUP CREATE k g 0", "BITOP NOT k a", "MSETEX 1 k v", "ZUNIONSTORE k 1 a"}) {
+    EXPECT_THAT(Translated(line, 16), HasSubstr("\"k\" in database 16")) << line;
+  }
+}
+
 TEST(WriteTest, HasTheLanesOfAllKeys) {
   EXPECT_EQ(WriteOfLine("RENAME a b", 2)->lanes, Lanes().set(2));
   EXPECT_EQ(WriteOfLine("MOVE a 5", 2)->lanes, Lanes().set(2).set(5));

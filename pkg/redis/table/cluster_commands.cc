@@ -9,11 +9,13 @@ constexpr Command kClusterSubcommands[] = {
     kCluster.Other("cluster|countkeysinslot", 3)
         .Level(kStreamLevel)
         .Flags(kStale)
+        .Is(kReadsClusterSlot)
         .Doc("3.0.0", "slot", "Counts the keys of a slot", "O(N) with N the keys of 16 slots"),
     kCluster.Other("cluster|getkeysinslot", 4)
         .Level(kStreamLevel)
         .Flags(kStale)
         .Tips(kVaries)
+        .Is(kReadsClusterSlot)
         .Doc("3.0.0", "slot count", "Lists keys of a slot", "O(N) with N the keys of 16 slots"),
     kCluster.Other("cluster|help", 2)
         .Level(kStreamLevel)
@@ -78,6 +80,7 @@ constexpr Command kClusterCommands[] = {
     kCluster.Other("cluster", -2)
         .Level(kStreamLevel)
         .With(kClusterSubcommands)
+        .Replayed(Replay::kResharding)
         .Doc("3.0.0", "", "Commands for clients of Redis Cluster", "Depends on the subcommand"),
     kCluster.Other("readonly", 1)
         .Level(kStreamLevel)

@@ -70,6 +70,7 @@ constexpr Command kClientSubcommands[] = {
     kConnection.Other("client|tracking", -3)
         .Level(kMoveLevel)
         .Flags(kNoScript | kLoading | kStale)
+        .Is(kTracksKeys)
         .Doc("6.0.0",
              "ON | OFF [REDIRECT client-id] [PREFIX prefix [PREFIX prefix ...]] [BCAST] [OPTIN] "
              "[OPTOUT] [NOLOOP]",
@@ -117,6 +118,7 @@ constexpr Command kConnectionCommands[] = {
         .Level(kFirstLevel)
         .Fast()
         .Tips("request_policy:all_shards response_policy:all_succeeded")
+        .Replayed(Replay::kSkip)
         .Doc("1.0.0", "[message]", "Returns PONG, or its argument"),
     kConnection.Other("quit", -1)
         .Level(kFirstLevel)

@@ -9,6 +9,7 @@ constexpr Command kGenericCommands[] = {
         .Routed(Route::kSplitKeys, Merge::kSum)
         .Tips("request_policy:multi_shard response_policy:agg_sum")
         .Is(kChangesUnlessZero)
+        .Replayed(Replay::kByKey)
         .Doc("1.0.0", "key [key ...]", "Deletes keys; atomic per shard group",
              "O(N) with N the number of keys"),
     kGeneric.Read("exists", -2, Keys(1, -1, kRO))
@@ -22,6 +23,7 @@ constexpr Command kGenericCommands[] = {
         .Level(kFirstLevel)
         .Fast()
         .Is(kChangesUnlessZero | kExpiresKey)
+        .RelativeExpiry()
         .Doc("1.0.0", "key seconds [NX | XX | GT | LT]",
              "Sets the expiry of a key, in seconds from now"),
     kGeneric.Write("expireat", -3, Key(1, kRW | kUpdate))
@@ -54,6 +56,7 @@ constexpr Command kGenericCommands[] = {
         .Level(kFirstLevel)
         .Fast()
         .Is(kChangesUnlessZero | kExpiresKey)
+        .RelativeExpiry()
         .Doc("2.6.0", "key milliseconds [NX | XX | GT | LT]",
              "Sets the expiry of a key, in milliseconds from now"),
     kGeneric.Write("pexpireat", -3, Key(1, kRW | kUpdate))
@@ -111,6 +114,7 @@ constexpr Command kGenericCommands[] = {
         .Routed(Route::kSplitKeys, Merge::kSum)
         .Tips("request_policy:multi_shard response_policy:agg_sum")
         .Is(kChangesUnlessZero)
+        .Replayed(Replay::kByKey)
         .Doc("4.0.0", "key [key ...]", "Deletes keys; the same as DEL",
              "O(N) with N the number of keys"),
     kGeneric.Other("wait", 3)

@@ -1,6 +1,7 @@
 // In complexities, N is the number of members that the key has.
 #include "pkg/redis/ascii.h"
 #include "pkg/redis/newer_forms.h"
+#include "pkg/redis/replay.h"
 #include "pkg/redis/table/rows.h"
 
 namespace kdb::redis {
@@ -50,12 +51,14 @@ constexpr Command kGeoCommands[] = {
              kGeoMemberCost),
     kGeo.Read("geopos", -2, kGeoSource)
         .Level(kStreamLevel)
+        .ElementArguments(1)
         .Doc("3.2.0", "key [member [member ...]]",
              "Returns the longitudes and latitudes of members", kGeoMemberCost),
     StoringGeoRadius<6>("georadius", kStreamLevel)
         .ReadForm("georadius_ro")
         .Advice(kGeoSearchAdvice)
         .Is(kPushes)
+        .Inexact(IsInexactGeoStore)
         .Doc("3.2.0",
              "key longitude latitude radius <M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH] "
              "[COUNT count [ANY]] [ASC | DESC] [STORE key | STOREDIST key]",
@@ -72,6 +75,7 @@ constexpr Command kGeoCommands[] = {
         .ReadForm("georadiusbymember_ro")
         .Advice(kGeoSearchAdvice)
         .Is(kPushes)
+        .Inexact(IsInexactGeoStore)
         .Doc("3.2.0",
              "key member radius <M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count "
              "[ANY]] [ASC | DESC] [STORE key | STOREDIST key]",
@@ -99,6 +103,7 @@ constexpr Command kGeoCommands[] = {
         .Grows()
         .Advice(kGeoSearchAdvice)
         .Is(kPushes)
+        .Inexact(IsInexactGeoStore)
         .Doc("6.2.0",
              "destination source <<FROMMEMBER member | FROMLONLAT longitude latitude> <BYRADIUS "
              "radius <M | KM | FT | MI> | BYBOX width height <M | KM | FT | MI>> | BYPOLYGON count "

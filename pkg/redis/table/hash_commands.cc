@@ -9,6 +9,7 @@ constexpr Command kHashCommands[] = {
         .Level(kCollectionLevel)
         .Fast()
         .Is(kQuick | kChangesUnlessZero)
+        .ElementArguments(1)
         .Doc("2.0.0", "key field [field ...]", "Removes fields", "O(M log N) for M arguments"),
     kHashes.Read("hexists", 3, Key(1, kRO))
         .Level(kCollectionLevel)
@@ -54,6 +55,7 @@ constexpr Command kHashCommands[] = {
     kHashes.Read("hmget", -3, Key(1, kRO | kAccess))
         .Level(kCollectionLevel)
         .Fast()
+        .ElementArguments(1)
         .Doc("2.0.0", "key field [field ...]", "Returns the values of several fields",
              "O(M log N) for M arguments"),
     kHashes.Write("hmset", -4, Key(1, kRW | kUpdate))
@@ -62,6 +64,7 @@ constexpr Command kHashCommands[] = {
         .Grows()
         .Is(kQuick | kAlwaysChanges)
         .Deprecated("4.0.0", "`HSET`")
+        .ElementArguments(2)
         .Doc("2.0.0", "key field value [field value ...]", "Sets fields, and replies OK",
              "O(M log N) for M arguments"),
     kHashes.Read("hrandfield", -2, Key(1, kRO | kAccess))
@@ -80,6 +83,7 @@ constexpr Command kHashCommands[] = {
         .Fast()
         .Grows()
         .Is(kQuick | kAlwaysChanges)
+        .ElementArguments(2)
         .Doc("2.0.0", "key field value [field value ...]", "Sets fields, and counts the new ones",
              "O(M log N) for M arguments"),
     kHashes.Write("hsetnx", 4, Key(1, kRW | kInsert))

@@ -51,6 +51,7 @@ constexpr Command kPubsubCommands[] = {
         .Routed(Route::kSingle)
         .MayWrite()
         .Is(kAnyGroup)
+        .Replayed(Replay::kSkip)
         .Doc("2.0.0", "channel message", "Sends a message to the subscribers of a channel",
              "O(N+M) with N the number of subscribers and M the number of all patterns"),
     kChannels.Other("pubsub", -2)
@@ -70,6 +71,7 @@ constexpr Command kPubsubCommands[] = {
         .Flags(kPubSub | kLoading | kStale)
         .Routed(Route::kSingle)
         .MayWrite()
+        .Replayed(Replay::kSkip)
         .Doc("7.0.0", "shardchannel message",
              "Sends a message to the subscribers of a shard channel",
              "O(N) with N the number of subscribers"),

@@ -54,7 +54,7 @@ class Row {
   constexpr Row Flags(uint32_t flags) const { return Set(&Command::flags, c_.flags | flags); }
   constexpr Row Fast() const { return Flags(kFast); }
   constexpr Row Grows() const { return Flags(kDenyOom); }
-  constexpr Row Is(uint32_t traits) const { return Set(&Command::traits, c_.traits | traits); }
+  constexpr Row Is(uint64_t traits) const { return Set(&Command::traits, c_.traits | traits); }
   constexpr Row Routed(Route route, Merge merge = Merge::kNone) const {
     return Set(&Command::route, route).Set(&Command::merge, merge);
   }
@@ -67,6 +67,12 @@ class Row {
   constexpr Row Pops(Pop pop) const { return Set(&Command::pop, pop); }
   constexpr Row Advice(std::string_view advice) const { return Set(&Command::advice, advice); }
   constexpr Row ReadForm(std::string_view name) const { return Set(&Command::read_form, name); }
+  constexpr Row ElementArguments(uint8_t n) const { return Set(&Command::element_arguments, n); }
+  constexpr Row Replayed(Replay replay) const { return Set(&Command::replay, replay); }
+  constexpr Row Inexact(FormTest test) const { return Set(&Command::is_inexact, test); }
+  constexpr Row RelativeExpiry(uint8_t from = 1) const {
+    return Set(&Command::relative_expiry_from, from);
+  }
   constexpr Row Blocks(int timeout_at) const {
     return Flags(kBlocking).Set(&Command::timeout_at, timeout_at);
   }
@@ -105,7 +111,7 @@ class RowWithoutLevel {
  public:
   constexpr explicit RowWithoutLevel(const Command& command) : c_(command) {}
 
-  // A new command gets a level that is not released yet (docs/development.md).
+  // A new command gets a level that is not released yet (CONTRIBUTING.md).
   constexpr Row Level(uint32_t level) const {
     Command c = c_;
     c.level = level;
@@ -120,8 +126,8 @@ struct Family {
   std::string_view group;
   uint32_t categories = 0;
   EventClass event_class = kGenericEvents;
-  uint32_t traits = 0;
-  uint32_t write_traits = 0;
+  uint64_t traits = 0;
+  uint64_t write_traits = 0;
 
   // These two run on one shard group, unless the row says otherwise.
   constexpr RowWithoutLevel Read(std::string_view name, int arity, KeySpec a = {},

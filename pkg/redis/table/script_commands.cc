@@ -79,6 +79,7 @@ constexpr Command kScriptCommands[] = {
         .Level(kTransactionLevel)
         .OnlyAcl(0)
         .With(kScriptSubcommands)
+        .Replayed(Replay::kSkip)
         .Doc("2.6.0", "", "Commands about scripts", "Depends on the subcommand"),
 };
 

@@ -112,6 +112,7 @@ constexpr Command kServerCommands[] = {
         .Acl(acl::kDangerous | acl::kKeyspace)
         .Tips("request_policy:all_shards response_policy:all_succeeded")
         .Reaches(Reach::kAll)
+        .Replayed(Replay::kWholeDatabases)
         .Doc("1.0.0", "[ASYNC | SYNC]", "Deletes all keys; atomic per shard group",
              "O(N) with N the number of slots"),
     kServer.Write("flushdb", -1)
@@ -120,6 +121,7 @@ constexpr Command kServerCommands[] = {
         .ScriptSteps(500'000)
         .Acl(acl::kDangerous | acl::kKeyspace)
         .Tips("request_policy:all_shards response_policy:all_succeeded")
+        .Replayed(Replay::kWholeDatabases)
         .Doc("1.0.0", "[ASYNC | SYNC]", "Deletes all keys; atomic per shard group",
              "O(N) with N the number of slots"),
     kServer.Other("info", -1)

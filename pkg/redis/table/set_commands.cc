@@ -14,6 +14,7 @@ constexpr Command kSetCommands[] = {
         .Fast()
         .Grows()
         .Is(kQuick | kChangesUnlessZero)
+        .ElementArguments(1)
         .Doc("1.0.0", "key member [member ...]", "Adds members, and counts the new ones",
              "O(M log N) for M arguments"),
     kSets.Read("scard", 2, Key(1, kRO))
@@ -61,6 +62,7 @@ constexpr Command kSetCommands[] = {
     kSets.Read("smismember", -3, Key(1, kRO | kAccess))
         .Level(kCollectionLevel)
         .Fast()
+        .ElementArguments(1)
         .Doc("6.2.0", "key member [member ...]", "SISMEMBER for several members",
              "O(M log N) for M arguments"),
     kSets.Write("smove", 4, Key(1, kRW | kAccess | kDelete), Key(2, kRW | kInsert))
@@ -82,6 +84,7 @@ constexpr Command kSetCommands[] = {
         .Level(kCollectionLevel)
         .Fast()
         .Is(kQuick | kChangesUnlessZero)
+        .ElementArguments(1)
         .Doc("1.0.0", "key member [member ...]", "Removes members", "O(M log N) for M arguments"),
     kSets.Read("sscan", -3, Key(1, kRO | kAccess))
         .Level(kCollectionLevel)

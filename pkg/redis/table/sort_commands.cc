@@ -1,3 +1,4 @@
+#include "pkg/redis/replay.h"
 #include "pkg/redis/sort_options.h"
 #include "pkg/redis/table/rows.h"
 
@@ -28,6 +29,7 @@ constexpr Command kSortCommands[] = {
         .FindsKeys(FindSortStore)
         .Is(kNeedsSavepoint | kPushes)
         .Advice(kSortAdvice)
+        .Inexact(IsInexactSort)
         .Doc("1.0.0",
              "key [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] "
              "[ALPHA] [STORE destination]",

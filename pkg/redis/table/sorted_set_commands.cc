@@ -37,6 +37,7 @@ constexpr Command kSortedSetCommands[] = {
         .Fast()
         .Grows()
         .Is(kQuick | kChangesUnlessZero | kPushes)
+        .ElementArguments(2)
         .Doc("1.2.0", "key [NX | XX] [GT | LT] [CH] [INCR] score member [score member ...]",
              "Adds members, or changes their scores", "O(M log N) for M arguments"),
     kSortedSets.Read("zcard", 2, Key(1, kRO))
@@ -102,6 +103,7 @@ constexpr Command kSortedSetCommands[] = {
     kSortedSets.Read("zmscore", -3, Key(1, kRO | kAccess))
         .Level(kCollectionLevel)
         .Fast()
+        .ElementArguments(1)
         .Doc("6.2.0", "key member [member ...]", "Returns the scores of several members",
              "O(M log N) for M arguments"),
     kSortedSets.Write("zpopmax", -2, Key(1, kRW | kAccess | kDelete))
@@ -152,6 +154,7 @@ constexpr Command kSortedSetCommands[] = {
         .Level(kCollectionLevel)
         .Fast()
         .Is(kQuick | kChangesUnlessZero)
+        .ElementArguments(1)
         .Doc("1.2.0", "key member [member ...]", "Removes members", "O(M log N) for M arguments"),
     kSortedSets.Write("zremrangebylex", 4, Key(1, kRW | kDelete))
         .Level(kCollectionLevel)

@@ -1,5 +1,6 @@
 // The rows of streams and their consumer groups.
 #include "pkg/redis/newer_forms.h"
+#include "pkg/redis/replay.h"
 #include "pkg/redis/stream_read.h"
 #include "pkg/redis/table/rows.h"
 
@@ -83,6 +84,8 @@ constexpr Command kStreamCommands[] = {
         .Is(kQuick | kTrimsStream | kWorksAtEnds | kPushes)
         .Tips(kReplyVaries)
         .KeyNotes("UPDATE instead of INSERT because of the optional trimming feature")
+        .Replayed(Replay::kWithoutProducer)
+        .Inexact(IsInexactTrim)
         .Doc("5.0.0",
              "key [NOMKSTREAM] [KEEPREF | DELREF | ACKED] [MAXLEN | MINID [= | ~] threshold "
              "[LIMIT count]] * | id field value [field value ...]",
@@ -177,6 +180,7 @@ constexpr Command kStreamCommands[] = {
         .NewerForm(kHoldLevel, IsNewerTrim)
         .Is(kQuick | kTrimsStream | kWorksAtEnds)
         .Tips(kReplyVaries)
+        .Inexact(IsInexactTrim)
         .Doc("5.0.0",
              "key MAXLEN | MINID [= | ~] threshold [LIMIT count] [KEEPREF | DELREF | ACKED]",
              "Removes the oldest entries", "O(log N)"),

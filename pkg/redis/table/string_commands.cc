@@ -43,6 +43,7 @@ constexpr Command kStringCommands[] = {
         .Time(AbsoluteTime::kGetex)
         .Misses(Miss::kNull)
         .KeyNotes("RW and UPDATE because it changes the TTL")
+        .RelativeExpiry()
         .Doc("6.2.0",
              "key [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT "
              "unix-time-milliseconds | PERSIST]",
@@ -90,6 +91,7 @@ constexpr Command kStringCommands[] = {
         .Grows()
         .Routed(Route::kSplitKeys, Merge::kAllOk)
         .Tips("request_policy:multi_shard response_policy:all_succeeded")
+        .Replayed(Replay::kByKey)
         .Doc("1.0.1", "key value [key value ...]", "Sets several strings; atomic per shard group",
              "O(N) with N the number of keys"),
     kStrings.Write("msetex", -4, CountedKeys(1, kOW | kUpdate, 2))
@@ -108,6 +110,7 @@ constexpr Command kStringCommands[] = {
         .Level(kFirstLevel)
         .Grows()
         .Tips("request_policy:multi_shard response_policy:agg_min")
+        .Replayed(Replay::kByKey)
         .Doc("1.0.1", "key value [key value ...]",
              "Sets several strings of one slot if none of the keys exists",
              "O(N) with N the number of keys"),
@@ -115,6 +118,7 @@ constexpr Command kStringCommands[] = {
         .Level(kFirstLevel)
         .Grows()
         .Is(kNotifiesExpiry | kAlwaysChanges)
+        .RelativeExpiry()
         .Doc("2.6.0", "key milliseconds value",
              "Sets a string and its expiry, in milliseconds from now"),
     kStrings.Write("set", -3, Key(1, kRW | kAccess | kUpdate | kVariableFlags))
@@ -124,6 +128,7 @@ constexpr Command kStringCommands[] = {
         .Is(kNotifiesExpiry | kAlwaysChanges)
         .Time(AbsoluteTime::kSet)
         .KeyNotes("RW and ACCESS due to the optional `GET` argument")
+        .RelativeExpiry(/*from=*/5)
         .Doc("1.0.0",
              "key value [NX | XX | IFEQ value | IFNE value | IFDEQ digest | IFDNE digest] [GET] "
              "[EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds "
@@ -133,6 +138,7 @@ constexpr Command kStringCommands[] = {
         .Level(kFirstLevel)
         .Grows()
         .Is(kNotifiesExpiry | kAlwaysChanges)
+        .RelativeExpiry()
         .Doc("2.0.0", "key seconds value", "Sets a string and its expiry, in seconds from now"),
     kStrings.Write("setnx", 3, Key(1, kOW | kInsert))
         .Level(kFirstLevel)

@@ -13,6 +13,7 @@ constexpr Command kTransactionCommands[] = {
     kTransactions.Other("exec", 1)
         .Level(kTransactionLevel)
         .Flags(kNoScript | kLoading | kStale | kSkipSlowlog)
+        .Replayed(Replay::kSkip)
         .Doc("1.2.0", "",
              "Runs what was queued since MULTI as one step, unless a watched key has changed",
              "Depends on the queued commands"),
@@ -20,6 +21,7 @@ constexpr Command kTransactionCommands[] = {
         .Level(kTransactionLevel)
         .Fast()
         .Flags(kNoScript | kLoading | kStale | kAllowBusy)
+        .Replayed(Replay::kSkip)
         .Doc("1.2.0", "", "Queues the following commands for EXEC"),
     kTransactions.Other("unwatch", 1)
         .Level(kTransactionLevel)

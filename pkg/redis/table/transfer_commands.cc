@@ -11,6 +11,7 @@ constexpr Command kTransferCommands[] = {
         .Event("copy_to")
         .Is(kReplacesAsNew | kNeedsSavepoint | kCopiesInSteps | kPushes)
         .Reaches(Reach::kCopy)
+        .RelativeExpiry()
         .Doc("6.2.0", "source destination [DB destination-db] [REPLACE]",
              "Copies a value and its expiry to another key", "O(N) with N the length of the value"),
     kGeneric.Read("dump", 2, Key(1, kRO | kAccess))
@@ -24,17 +25,20 @@ constexpr Command kTransferCommands[] = {
         .Fast()
         .Reaches(Reach::kMove)
         .Is(kNeedsSavepoint | kCopiesInSteps | kPushes)
+        .RelativeExpiry()
         .Doc("1.0.0", "key db", "Moves a key to another database",
              "O(N) with N the length of the value"),
     kGeneric.Write("rename", 3, Key(1, kRW | kAccess | kDelete), Key(2, kOW | kUpdate))
         .Level(kTransactionLevel)
         .Is(kCreatesKey | kNeedsSavepoint | kCopiesInSteps | kPushes)
+        .RelativeExpiry()
         .Doc("1.0.0", "key newkey", "Renames a key; replaces the new name's value",
              "O(N) with N the length of the value"),
     kGeneric.Write("renamenx", 3, Key(1, kRW | kAccess | kDelete), Key(2, kOW | kInsert))
         .Level(kTransactionLevel)
         .Fast()
         .Is(kCreatesKey | kNeedsSavepoint | kCopiesInSteps | kPushes)
+        .RelativeExpiry()
         .Doc("1.0.0", "key newkey", "Renames a key if the new name does not exist",
              "O(N) with N the length of the value"),
     kGeneric.Write("restore", -4, Key(1, kOW | kUpdate))
@@ -45,6 +49,7 @@ constexpr Command kTransferCommands[] = {
         .Time(AbsoluteTime::kRestore)
         .Acl(acl::kDangerous)
         .Advice("send the value in parts with APPEND, as kdb-backup import does")
+        .RelativeExpiry()
         .Doc("2.6.0",
              "key ttl serialized-value [REPLACE | APPEND] [ABSTTL] [IDLETIME seconds] [FREQ "
              "frequency]",
@@ -57,6 +62,7 @@ constexpr Command kTransferCommands[] = {
         .Is(kNeedsSavepoint)
         .Acl(acl::kKeyspace | acl::kDangerous)
         .Advice("export each database with kdb-backup and import it as the other")
+        .Replayed(Replay::kWholeDatabases)
         .Doc("4.0.0", "index1 index2", "Exchanges the keys of two databases",
              "O(N) with N the size of both"),
 };

@@ -1,0 +1,19 @@
+// Facts about the commands in Redis's replication stream, which a live migration replays.
+#pragma once
+
+#include <string_view>
+
+#include "pkg/redis/command.h"
+#include "pkg/redis/parse.h"
+
+namespace kdb::redis {
+
+// Returns Command::replay, also for commands that only Redis has. Ignores case.
+Replay ReplayOf(std::string_view name);
+
+// The tests for Command::is_inexact. They accept any number of arguments.
+bool IsInexactSort(ArgSpan args);
+bool IsInexactGeoStore(ArgSpan args);
+bool IsInexactTrim(ArgSpan args);  // XADD and XTRIM
+
+}  // namespace kdb::redis
