@@ -20,6 +20,12 @@ namespace {
 constexpr size_t kHashDigits = 2 * SHA256_DIGEST_LENGTH;
 constexpr std::string_view kHexDigits = "0123456789abcdef";
 
+// Scripts reply with these texts while a log entry is applied, so the texts must never change.
+constexpr std::string_view kCommandDenied = " has no permissions to run the '";
+constexpr std::string_view kDatabaseDenied = "No permissions to access database";
+constexpr std::string_view kKeyDenied = "No permissions to access a key";
+constexpr std::string_view kChannelDenied = "No permissions to access a channel";
+
 absl::Status RulesTooLong() {
   return absl::InvalidArgumentError(
       fmt::format("The rules of a user cannot have more than {} bytes", kMaxRulesBytes));
@@ -276,17 +282,30 @@ std::string DenialText(Denial denial, std::string_view user, const redis::Comman
         command.name, user);
   }
   if (denial.reason == Denial::kCommand) {
-    return fmt::format("User {} has no permissions to run the '{}' command", user, command.name);
+    return fmt::format("User {}{}{}' command", user, kCommandDenied, command.name);
   }
   if (denial.reason == Denial::kDatabase) {
-    if (!verbose) return "No permissions to access database";
+    if (!verbose) return std::string(kDatabaseDenied);
     const std::string text = fmt::format("User {} has no permissions to access database", user);
     return denial.at == 0 ? text : fmt::format("{} {}", text, args[static_cast<size_t>(denial.at)]);
   }
+  if (!verbose) return std::string(denial.reason == Denial::kKey ? kKeyDenied : kChannelDenied);
   const std::string_view what = denial.reason == Denial::kKey ? "key" : "channel";
-  if (!verbose) return fmt::format("No permissions to access a {}", what);
   return fmt::format("User {} has no permissions to access the '{}' {}", user,
                      args[static_cast<size_t>(denial.at)], what);
+}
+
+std::optional<ScriptDenial> FindScriptDenial(std::string_view reply) {
+  const size_t at = reply.find(kScriptDenial);
+  if (at == reply.npos || at == 0 || reply[at - 1] != '-') return std::nullopt;
+  std::string_view text = reply.substr(at + kScriptDenial.size());
+  text = text.substr(0, text.find('\r'));
+  if (text.starts_with(kChannelDenied)) return ScriptDenial{Denial::kChannel};
+  if (text.starts_with(kDatabaseDenied)) return ScriptDenial{Denial::kDatabase};
+  const size_t before = text.find(kCommandDenied);
+  if (before == text.npos) return ScriptDenial{Denial::kKey};  // or the check was over its budget
+  text.remove_prefix(before + kCommandDenied.size());
+  return ScriptDenial{Denial::kCommand, text.substr(0, text.find('\''))};
 }
 
 }  // namespace kdb::acl

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -86,5 +87,13 @@ inline constexpr std::string_view kScriptDenial = "ERR ACL failure in script: ";
 // Redis's text for a denial, without a code. Only a `verbose` one names the key or the channel.
 std::string DenialText(Denial denial, std::string_view user, const redis::Command& command,
                        Args args, bool verbose = false);
+
+struct ScriptDenial {
+  Denial::Reason reason = Denial::kKey;
+  std::string_view command = {};  // only with kCommand; points into the reply
+};
+// Decodes the first denial in the reply of a script or a transaction: the inverse of kScriptDenial
+// and DenialText. Shard groups report a denial only in the reply.
+std::optional<ScriptDenial> FindScriptDenial(std::string_view reply);
 
 }  // namespace kdb::acl

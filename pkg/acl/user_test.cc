@@ -63,6 +63,25 @@ TEST(UserTest, ACheckEndsWithItsBudget) {
   }
 }
 
+TEST(UserTest, AScriptsDenialIsDecodedFromItsReply) {
+  const std::string_view args[] = {"get", "k"};
+  const std::pair<Denial::Reason, std::string> released[] = {
+      {Denial::kCommand, "User o'hara has no permissions to run the 'get' command"},
+      {Denial::kDatabase, "No permissions to access database"},
+      {Denial::kKey, "No permissions to access a key"},
+      {Denial::kChannel, "No permissions to access a channel"}};
+  for (const auto& [reason, text] : released) {
+    EXPECT_EQ(DenialText({reason, 1}, "o'hara", *redis::FindCommand("get"), args), text);
+    const std::string reply = "*2\r\n+OK\r\n-ERR ACL failure in script: " + text + " script: x\r\n";
+    const std::optional<ScriptDenial> denial = FindScriptDenial(reply);
+    ASSERT_TRUE(denial.has_value()) << text;
+    EXPECT_EQ(denial->reason, reason);
+    EXPECT_EQ(denial->command, reason == Denial::kCommand ? "get" : "");
+    EXPECT_FALSE(FindScriptDenial("+ERR ACL failure in script: " + text).has_value());
+    EXPECT_FALSE(FindScriptDenial("-NOPERM " + text).has_value());
+  }
+}
+
 TEST(UserTest, ACommandsBudgetBoundsTheWorstPattern) {
   const User user = User::Parse("+@all ~*" + std::string(30'000, 'x') + "y").value();
   const std::string name(1 << 20, 'x');

@@ -39,15 +39,19 @@ std::string_view DenialLog::NameOf(Reason reason) {
   return kDenialReasons[static_cast<size_t>(reason)];
 }
 
+DenialLog::Reason DenialLog::ReasonOf(acl::Denial::Reason reason) {
+  if (reason == acl::Denial::kCommand) return Reason::kCommand;
+  if (reason == acl::Denial::kDatabase) return Reason::kDatabase;
+  return reason == acl::Denial::kKey ? Reason::kKey : Reason::kChannel;
+}
+
 DenialLog::Event DenialLog::EventOf(acl::Denial denial, const redis::Command& command,
                                     acl::Args args, std::string_view context) {
   if (denial.reason == acl::Denial::kCommand) {
     return {Reason::kCommand, context, std::string(command.name), {}, {}};
   }
-  Reason reason = denial.reason == acl::Denial::kKey ? Reason::kKey : Reason::kChannel;
-  if (denial.reason == acl::Denial::kDatabase) reason = Reason::kDatabase;
   const std::string_view object = args[static_cast<size_t>(denial.at)];
-  return {reason, context, std::string(object.substr(0, kMaxTextBytes)), {}, {}};
+  return {ReasonOf(denial.reason), context, std::string(object.substr(0, kMaxTextBytes)), {}, {}};
 }
 
 void DenialLog::Add(Event event) {

@@ -43,6 +43,7 @@ class DenialLog {
   DenialLog(const Clock& clock, obs::Registry& metrics, obs::Logger logger);
 
   static std::string_view NameOf(Reason reason);
+  static Reason ReasonOf(acl::Denial::Reason reason);
   // The event of a denied command, without its user and client.
   static Event EventOf(acl::Denial denial, const redis::Command& command, acl::Args args,
                        std::string_view context);

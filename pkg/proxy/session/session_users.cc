@@ -90,9 +90,8 @@ bool Session::NeedsUsers(const redis::Command& command, ArgSpan args) const {
   }
   return command.route != redis::Route::kProxy ||
          (command.flags & (redis::kAdmin | redis::kPubSub)) != 0 || command.name == "exec" ||
-         command.name == "watch" || command.name == "client|tracking" ||
-         command.name == "cluster|getkeysinslot" || command.name == "cluster|countkeysinslot" ||
-         command.name == "cluster|slot-stats";
+         command.name == "watch" || command.is(redis::kTracksKeys) ||
+         command.is(redis::kReadsClusterSlot) || command.name == "cluster|slot-stats";
 }
 
 bool Session::UsersMayCome() const {
@@ -163,22 +162,9 @@ routing::ClientMode Session::ScriptMode() const {
 
 // Redis's text names a command, but no key or channel.
 void Session::NoteScriptReply(std::string_view reply) {
-  const size_t at = reply.find(acl::kScriptDenial);
-  if (at == reply.npos || at == 0 || reply[at - 1] != '-') return;
-  std::string_view text = reply.substr(at + acl::kScriptDenial.size());
-  text = text.substr(0, text.find('\r'));
-  DenialLog::Event event{DenialLog::Reason::kKey, "lua", {}, {}, {}};
-  constexpr std::string_view kBeforeCommand = " to run the '";
-  if (const size_t before = text.find(kBeforeCommand); before != text.npos) {
-    text.remove_prefix(before + kBeforeCommand.size());
-    event.reason = DenialLog::Reason::kCommand;
-    event.object = text.substr(0, text.find('\''));
-  } else if (text.find("access a channel") != text.npos) {
-    event.reason = DenialLog::Reason::kChannel;
-  } else if (text.find("access database") != text.npos) {
-    event.reason = DenialLog::Reason::kDatabase;
+  if (const std::optional<acl::ScriptDenial> denial = acl::FindScriptDenial(reply)) {
+    LogDenial({DenialLog::ReasonOf(denial->reason), "lua", std::string(denial->command), {}, {}});
   }
-  LogDenial(std::move(event));
 }
 
 }  // namespace kdb::proxy
