@@ -3,6 +3,8 @@ add_test(NAME scripts.layering
 set_tests_properties(scripts.layering PROPERTIES LABELS unit TIMEOUT ${KDB_TEST_SECONDS})
 add_test(NAME scripts.private_names COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/private_names.py ${CMAKE_SOURCE_DIR})
 set_tests_properties(scripts.private_names PROPERTIES LABELS unit TIMEOUT ${KDB_TEST_SECONDS})
+add_test(NAME scripts.command_names COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/command_names.py ${CMAKE_SOURCE_DIR})
+set_tests_properties(scripts.command_names PROPERTIES LABELS unit TIMEOUT ${KDB_TEST_SECONDS})
 add_test(NAME scripts.metrics COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/metrics.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(scripts.metrics PROPERTIES LABELS unit TIMEOUT ${KDB_TEST_SECONDS})
@@ -11,7 +13,7 @@ set_tests_properties(scripts.dashboards PROPERTIES LABELS unit TIMEOUT ${KDB_TES
 # Debian's package prometheus has promtool. It is looked up when the test runs: `make deps` may install it after the build.
 add_test(NAME scripts.alerts COMMAND ${CMAKE_COMMAND} -E env promtool test rules ${CMAKE_SOURCE_DIR}/charts/testdata/alerts_test.yaml)
 set_tests_properties(scripts.alerts PROPERTIES LABELS unit TIMEOUT ${KDB_TEST_SECONDS})
-foreach(script checks dashboards docs_site layering links manual private_names)
+foreach(script checks command_names dashboards docs_site layering links manual metrics private_names)
   add_test(NAME scripts.${script}_test COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/${script}_test.py)
   set_tests_properties(scripts.${script}_test PROPERTIES LABELS unit TIMEOUT ${KDB_TEST_SECONDS})
 endforeach()
@@ -23,8 +25,7 @@ add_test(NAME scripts.installed_links
                         && '${Python3_EXECUTABLE}' '${CMAKE_CURRENT_SOURCE_DIR}/links.py' manual/share/doc/eraftkdb README.md docs")
 set_tests_properties(scripts.installed_links PROPERTIES LABELS unit TIMEOUT ${KDB_TEST_SECONDS})
 add_test(NAME scripts.manual
-         COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/manual.py ${CMAKE_SOURCE_DIR} $<TARGET_FILE:kdb-kv>
-                 $<TARGET_FILE:kdb-meta> $<TARGET_FILE:kdb-proxy> $<TARGET_FILE:kdbctl>)
+         COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/manual.py ${CMAKE_SOURCE_DIR} $<TARGET_FILE_DIR:kdbctl>)
 set_tests_properties(scripts.manual PROPERTIES LABELS unit TIMEOUT ${KDB_TEST_SECONDS})
 if(NOT KDB_MUTANTS)
   add_test(NAME scripts.mutants
