@@ -101,7 +101,7 @@ TEST_F(WaitersTest, KeepsTryingThroughARescue) {
   Sleep(1, "blpop q 0");
   Happen(pubsub::Gap());
   for (int i = 0; i < 3; ++i) {
-    Answer("-CLUSTERDOWN shard group 1 is being rescued\r\n");
+    Answer("-CLUSTERDOWN shard group 1 is in quorum-loss recovery\r\n");
     EXPECT_THAT(Sent(), IsEmpty());
     Pass(seconds(1));
   }

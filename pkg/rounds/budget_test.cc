@@ -33,7 +33,8 @@ TEST_F(RunBudgetTest, RunsThatFitTogetherCommit) {
 }
 
 TEST_F(RunBudgetTest, RunsThatDoNotFitTogetherFail) {
-  EXPECT_THAT(Call(Chase(kStepsOfAnOp / 10, 15)), ::testing::HasSubstr("its runs need more than"));
+  EXPECT_THAT(Call(Chase(kStepsOfAnOp / 10, 15)),
+              ::testing::HasSubstr("exceeded its instruction budget"));
   EXPECT_EQ(proxy_->rounds.misses.Value(), 9);
   EXPECT_EQ(Call({"EXISTS", c_}), ":0");
   ExpectNothingOpen();

@@ -184,9 +184,10 @@ bool Coordinator::IsReady(const Member& member, const std::vector<uint64_t>& gro
   if (!obstacle && (member.slots & resting).any()) obstacle = Awaited::kRoundSlots;
   if (member.op->overtakes()) obstacle = Awaited::kTurn;
   // The reasons that a round has found stay until the next round.
-  Awaited& awaits = member.op->awaits;
-  const bool is_over = awaits == Awaited::kRoundLeader || awaits == Awaited::kTurn;
-  awaits = obstacle.value_or(is_over ? Awaited::kRounds : awaits);
+  Awaited& reason = member.op->timeout_reason;
+  const bool is_over = reason == Awaited::kRoundLeader || reason == Awaited::kTurn;
+  reason = obstacle.value_or(is_over ? Awaited::kRounds : reason);
+  if (obstacle) member.op->setback = routing::Setback::kNone;
   return !obstacle;
 }
 

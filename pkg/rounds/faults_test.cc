@@ -16,7 +16,7 @@ TEST_F(RoundsTest, ARunWithoutAnAnswerIsNeitherAbortedNorRepeated) {
   EXPECT_EQ(group(2).Book().decisions.size(), 1);
   group(2).answers = [](std::string_view /*batch*/) { return true; };
   EXPECT_EQ(Call({"GET", b_}), "$1 1");
-  EXPECT_THAT(Call({"GET", a_}), ::testing::HasSubstr("is lent"));
+  EXPECT_THAT(Call({"GET", a_}), ::testing::HasSubstr("is locked"));
 }
 
 TEST_F(RoundsTest, ALostAnswerIsAskedForAgain) {

@@ -28,7 +28,7 @@ absl::StatusOr<Answer> ReadAnswer(const routing::Reply& reply) {
   if (reply.is_error()) return absl::UnavailableError(reply.bytes);
   absl::StatusOr<Answer> answer = wire::DecodeLoanMessage<Answer>(reply.bytes);
   if (answer.ok()) return answer;
-  return absl::UnknownError("-UNKNOWN a shard group's answer cannot be read\r\n");
+  return absl::UnknownError("-UNKNOWN a shard group's reply is malformed\r\n");
 }
 
 }  // namespace

@@ -219,7 +219,10 @@ void Round::OnError(const absl::Status& error) {
 
 void Round::Wait(std::span<const uint16_t> busy) {
   parts_.metrics.waits.Increment();
-  for (const Member& member : members_) member.op->awaits = routing::Awaited::kRoundSlots;
+  for (const Member& member : members_) {
+    member.op->setback = routing::Setback::kNone;
+    member.op->timeout_reason = routing::Awaited::kRoundSlots;
+  }
   if (missed_) {
     for (Member& member : members_) member.restarts += member.strays ? 1 : 0;
     return Restart();

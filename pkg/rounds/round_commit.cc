@@ -130,7 +130,7 @@ void Round::OnNeeds(const wire::RunAnswer& answer) {
     }
     if (!has_missed[place]) continue;
     ++member.runs;
-    member.op->awaits = routing::Awaited::kRuns;
+    member.op->setback = routing::Setback::kMissedData;
     if (!LimitReached(member).empty()) failed.push_back(&member);
     if (!member.strays || member.runs != kRunsBeforeAllSlots) continue;
     AddAllSlots(member, parts_.router);

@@ -9,12 +9,12 @@ inline constexpr std::string_view kOldLevelReply =
     "-CROSSSLOT Keys are in different shard groups, and the upgrade of one is not finished; until "
     "then, give them the same {hash tag}, or use one of the databases 1 to 15\r\n";
 inline constexpr std::string_view kTooLargeReply =
-    "-ERR nothing was executed: a command across shard groups may read or change at most 32 MiB "
-    "in the other groups; do less at once, or give the keys the same {hash tag}\r\n";
+    "-ERR nothing was executed: a cross-shard transaction may read or change at most 32 MiB in the "
+    "other groups; split the work, or give the keys the same {hash tag}\r\n";
 inline constexpr std::string_view kTooManyRunsReply =
-    "-ERR nothing was executed: the command still named new keys of other shard groups after 100 "
-    "tries; declare them as keys, call EXISTS on all of them before using their values, or give "
-    "them a prefix of their own or the same {hash tag}\r\n";
+    "-ERR nothing was executed: the command still accessed new keys in other shard groups after "
+    "100 tries; declare them as keys, call EXISTS on all of them before using their values, or "
+    "give them a prefix of their own or the same {hash tag}\r\n";
 inline constexpr std::string_view kTooManyNamesReply =
     "-ERR nothing was executed: KEYS, SCAN and RANDOMKEY in a script or transaction may list at "
     "most 200,000 keys or 32 MiB of other shard groups; begin the pattern with a longer prefix, "
@@ -23,9 +23,9 @@ inline constexpr std::string_view kNoNamesYetReply =
     "-CROSSSLOT KEYS, SCAN and RANDOMKEY in a script or transaction need all shard groups, and "
     "the upgrade of one is not finished; nothing was executed\r\n";
 inline constexpr std::string_view kTooManyStepsReply =
-    "-ERR nothing was executed: the command ran again for keys of other shard groups, and its "
-    "runs need more than the 200 million steps of one script or transaction; declare its keys, "
-    "give them the same {hash tag}, or split its work over several calls\r\n";
+    "-ERR nothing was executed: the command was retried to fetch keys from other shard groups, and "
+    "exceeded its instruction budget (200 million steps); declare its keys, give them the same "
+    "{hash tag}, or split its work over several calls\r\n";
 inline constexpr std::string_view kSkewReply =
     "-ERR nothing was executed: the clocks of two shard groups are too far apart; synchronize "
     "the clocks of all kv servers, and finish any upgrade\r\n";

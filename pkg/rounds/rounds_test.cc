@@ -152,6 +152,14 @@ TEST_F(RoundsTest, AWholeDatabaseIsNeverBorrowed) {
   EXPECT_EQ(Call({"DBSIZE"}), ":0");
 }
 
+TEST_F(RoundsTest, OnlyATransactionGetsAdviceAboutTransactions) {
+  const std::string plain = Call({"SWAPDB", "0", "1"});
+  EXPECT_THAT(plain, StartsWith("-CROSSSLOT SWAPDB needs both databases in one shard group"));
+  EXPECT_THAT(plain, ::testing::Not(HasSubstr("transaction")));
+  EXPECT_THAT(Await(SendTransaction({{"INCR", a_}, {"FLUSHDB"}})),
+              HasSubstr("outside the transaction"));
+}
+
 TEST_F(RoundsTest, AWrongClockFailsTheOp) {
   group(1).ahead_ms = 5000;
   EXPECT_THAT(Call({"MSETNX", a_, "1", b_, "1"}), HasSubstr("clocks"));

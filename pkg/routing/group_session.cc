@@ -55,7 +55,7 @@ void GroupSession::SetMembers(std::vector<std::string> members, const std::strin
 // A read that has come back may need the disk, so other clients' new reads must not share its
 // batch. But one client's reads stay together, because each change of lane costs a round trip.
 size_t GroupSession::WindowOf(const ShardOp& op) const {
-  wire::ReadLane lane = op.rode ? wire::ReadLane::kComplete : wire::ReadLane::kFirst;
+  wire::ReadLane lane = op.retried_read ? wire::ReadLane::kComplete : wire::ReadLane::kFirst;
   const uint64_t of_client = op.order == nullptr ? 0 : op.order->ReadBatchAt(gid_);
   if (of_client != 0 && !wire::OfWalks(of_client)) lane = wire::LaneOf(of_client);
   return static_cast<size_t>(op.walks() ? wire::ReadLane::kWalks : lane);

@@ -156,7 +156,7 @@ void GroupSession::NoteFollower(ShardOp& op) {
   // Finding out would cost all clients a trip for each such write. A client's later ops wait
   // anyway.
   if (copied_key_.has_value() && copied_key_ == WrittenKey(op) && !op.overtakes()) {
-    op.awaits = Awaited::kCopy;
+    op.setback = Setback::kKeyIsCopied;
   }
 }
 

@@ -14,9 +14,9 @@ bool HeldReads::Holds(OpPtr& op, uint64_t batch, size_t reply_bytes) {
     return true;
   }
   if (reply_bytes <= kSmallReplyBytes || op->unwanted()) return false;
-  if (Claim(*op, reply_bytes, /*others_first=*/!empty() && op->awaits != Awaited::kRoom))
+  if (Claim(*op, reply_bytes, /*others_first=*/!empty() && op->setback != Setback::kNoRoomForReply))
     return false;
-  op->awaits = Awaited::kRoom;
+  op->setback = Setback::kNoRoomForReply;
   clients_.push_back({batch, reply_bytes, {}});
   clients_.back().ops.push_back(std::move(op));
   room_->NoteWaiting(1);
@@ -58,7 +58,7 @@ std::vector<OpPtr> HeldReads::TakeAll() {
 std::list<HeldReads::OfClient>::iterator HeldReads::Take(std::list<OfClient>::iterator client,
                                                          std::vector<OpPtr>* out) {
   for (OpPtr& op : client->ops) {
-    op->awaits = Awaited::kRoom;
+    op->setback = Setback::kNoRoomForReply;
     out->push_back(std::move(op));
   }
   room_->NoteWaiting(-1);

@@ -31,7 +31,7 @@ void Refusals::NoteRefused(ShardOp& op, const wire::Result& result) {
   if (IsInLog(op.place)) CloseSlots(op, /*pause=*/NamesTheCause(op));
   if (op.refusals <= kQuickRetries) ++op.refusals;
   const bool lent = result.lent && *result.lent < shard::kSlots;
-  op.awaits = lent ? Awaited::kLoan : Awaited::kAnswer;
+  op.setback = lent ? Setback::kSlotIsLocked : Setback::kNone;
   if (lent && op.refusals <= kRetriesBeforeClaim) {
     Rest(op, std::chrono::milliseconds(op.refusals));
   } else {
@@ -43,7 +43,7 @@ void Refusals::NoteRefused(ShardOp& op, const wire::Result& result) {
 // would cost all clients a trip.
 void Refusals::NoteDeferred(ShardOp& op) {
   CloseSlots(op, /*pause=*/false);
-  if (op.awaits == Awaited::kCopy) Rest(op, kSlowRetry);
+  if (op.setback == Setback::kKeyIsCopied) Rest(op, kSlowRetry);
 }
 
 void Refusals::Rest(ShardOp& op, Clock::Duration pause) {

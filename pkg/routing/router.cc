@@ -22,10 +22,16 @@ Reply CrossSlotReply(const ShardOp& op) {
   return {databases ? kCrossDatabaseReply : kCrossSlotReply, ReplyKind::kNoRound};
 }
 
+// For an op that no round can run.
+Reply OneGroupReply(const ShardOp& op) {
+  const bool plain_swap = op.transaction == nullptr && op.command->reach == redis::Reach::kSwap;
+  return {plain_swap ? kCrossGroupSwapReply : kWholeDatabaseReply, ReplyKind::kNoRound};
+}
+
 // A script may not ride: with a reply too large for the log it fails, where other reads are done
 // again. No op follows a riding read in a chain, so it must have only one slot.
 bool MayRide(const ShardOp& op) {
-  return !op.rode && op.slots.size() == 1 && !op.any_slot && !op.walks() &&
+  return !op.retried_read && op.slots.size() == 1 && !op.any_slot && !op.walks() &&
          op.transaction == nullptr && !op.command->is(redis::kAboutScripts) &&
          !op.command->is(redis::kDerivesKeys);
 }
@@ -34,14 +40,14 @@ Way WayOf(const ShardOp& op, uint64_t gid, const GroupSession& session) {
   if (!op.writes()) {
     return {Place::kReading, gid, session.forming_read_batch(op), /*may_ride=*/MayRide(op)};
   }
-  const bool comes_back = op.awaits == Awaited::kCopy || !op.cursor.empty();
+  const bool comes_back = op.setback == Setback::kKeyIsCopied || !op.cursor.empty();
   return {.place = comes_back ? Place::kAlone : Place::kLogged, .gid = gid, .is_step = op.step};
 }
 
 // An op that a group has seen may have left a claim or a blocked slot there, which only the log
 // ends.
 bool MayBeTried(const ShardOp& op, const GroupSession& session) {
-  return redis::RunsScript(*op.command) && op.order != nullptr && !op.rode &&
+  return redis::RunsScript(*op.command) && op.order != nullptr && !op.retried_read &&
          op.sent == Clock::Duration::zero() && session.apply_level() >= kPriceLevel;
 }
 
@@ -166,8 +172,7 @@ bool Router::PrefersRound(ShardOp& op, uint64_t gid) {
 
 void Router::Borrow(OpPtr op) {
   if (cross_group_ == nullptr || op->reach == Reach::kOneGroup) {
-    Reply reply = cross_group_ == nullptr ? CrossSlotReply(*op)
-                                          : Reply(kWholeDatabaseReply, ReplyKind::kNoRound);
+    Reply reply = cross_group_ == nullptr ? CrossSlotReply(*op) : OneGroupReply(*op);
     return live_.Finish(std::move(op), std::move(reply));
   }
   op->refused_by = 0;
@@ -178,7 +183,8 @@ void Router::Borrow(OpPtr op) {
       hints_.Borrows(ScriptUseOf(taken))) {
     taken.crossing = Crossing::kStrays;
   }
-  taken.awaits = Awaited::kRounds;
+  taken.setback = Setback::kNone;
+  taken.timeout_reason = Awaited::kRounds;
   taken.cursor.clear();
   slots_.tally().CountRound(taken);
   places_.Keep(std::move(op), Place::kRound);

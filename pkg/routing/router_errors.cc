@@ -19,36 +19,33 @@ std::string What(Awaited awaited, std::string_view where) {
     case Awaited::kOwner:
       return fmt::format("no owner for {}", where);
     case Awaited::kFormerOwner:
-      return fmt::format("{} has moved, and its former owner did not answer", where);
+      return fmt::format("{} has migrated, and its former owner did not answer", where);
     case Awaited::kTransfer:
-      return fmt::format("{} is moving, and no group accepted its commands", where);
+      return fmt::format("{} is migrating, and no group accepted its commands", where);
     case Awaited::kAdmission:
       return fmt::format(
-          "{} is moving, or its database is near its limit; no group accepted the write", where);
+          "{} is migrating, or its database is near its limit; no group accepted the write", where);
     case Awaited::kLeader:
       return fmt::format("no leader for {}", where);
     case Awaited::kCopy:
-      return fmt::format("a key of {} is being renamed or copied, and that did not end", where);
+      return fmt::format("a key of {} is being renamed or copied, which did not finish", where);
     case Awaited::kLoan:
-      return fmt::format("{} is lent to a command across shard groups, which did not end", where);
+      return fmt::format("{} is locked by a cross-shard transaction, which did not finish", where);
     case Awaited::kRoundLeader:
       return fmt::format("the command for {} needs several shard groups, and one had no leader",
                          where);
     case Awaited::kRoundSlots:
       return fmt::format(
-          "the command for {} needs several shard groups, and one did not lend its "
-          "slots",
-          where);
+          "the command for {} needs several shard groups, and one could not lock its slots", where);
     case Awaited::kRounds:
       return fmt::format(
-          "the command for {} had to wait for other commands across shard groups, "
-          "which did not end",
+          "the command for {} had to wait for other cross-shard transactions, which did not finish",
           where);
     case Awaited::kRuns:
       return fmt::format("the command for {} did not get all its data from other shard groups",
                          where);
     case Awaited::kEntry:
-      return fmt::format("the shard group of {} was busy with other commands, which did not end",
+      return fmt::format("the shard group of {} was busy with other commands, which did not finish",
                          where);
     case Awaited::kRoom:
       return fmt::format("no room for the reply from {} (setting max-output-total)", where);
@@ -97,8 +94,8 @@ std::string ForgottenText(uint64_t gid) {
 
 std::string UnsettledText(uint64_t home) {
   return fmt::format(
-      "UNKNOWN shard group {} or one of its lenders did not answer; the command is executed as a "
-      "whole or not at all",
+      "UNKNOWN shard group {} or another group in the cross-shard transaction did not answer; the "
+      "command is executed completely or not at all",
       home);
 }
 
@@ -110,7 +107,7 @@ std::string PartlyText(std::string_view failure) {
 std::string SuspectReadReply(uint64_t gid) {
   return fmt::format(
       "-TIMEOUT a server of shard group {} went away twice during this read; nothing was executed. "
-      "If it ran out of memory, ask for less at once\r\n",
+      "If the server ran out of memory, read less data per command\r\n",
       gid);
 }
 
@@ -124,14 +121,15 @@ std::string RetiredReply(uint64_t gid) {
 
 std::string RescueReply(uint64_t gid) {
   return fmt::format(
-      "-CLUSTERDOWN shard group {} is being rescued; nothing was executed. Try again later\r\n",
+      "-CLUSTERDOWN shard group {} is in quorum-loss recovery; nothing was executed. Try again "
+      "later\r\n",
       gid);
 }
 
 std::string AbandonedText(uint64_t gid, bool in_round) {
   return fmt::format(
-      "UNKNOWN shard group {} was lost and is being rescued; the command may or may not have been "
-      "executed{}",
+      "UNKNOWN shard group {} was lost and is in quorum-loss recovery; the command may or may not "
+      "have been executed{}",
       gid, in_round ? ", perhaps in part" : "");
 }
 

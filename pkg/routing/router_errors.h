@@ -49,8 +49,12 @@ inline constexpr char kCrossSlotReply[] =
     "-CROSSSLOT Keys are in different shard groups; give them the same {hash tag}, or use one of "
     "the databases 1 to 15\r\n";
 inline constexpr char kWholeDatabaseReply[] =
-    "-CROSSSLOT A command for a whole database, or for all scripts or libraries, cannot run in one "
-    "step across shard groups; send it outside the transaction, or use databases of one group\r\n";
+    "-CROSSSLOT A command for a whole database, or for all scripts or libraries, cannot run "
+    "atomically across shard groups; send the command outside the transaction, or use databases of "
+    "one group\r\n";
+inline constexpr char kCrossGroupSwapReply[] =
+    "-CROSSSLOT SWAPDB needs both databases in one shard group, and database 0 spans all groups; "
+    "swap two databases of the same group, or use MOVE for each key\r\n";
 inline constexpr char kScanArityReply[] = "-ERR wrong number of arguments for 'scan' command\r\n";
 inline constexpr char kDiskFullReply[] =
     "-OOM the disk of the shard group's leader is full; nothing was executed\r\n";
@@ -64,6 +68,7 @@ inline constexpr char kMalformedReply[] =
     "-ERR the shard group does not understand this proxy's request\r\n";
 inline constexpr char kRefusedReply[] = "-ERR a shard group refused a command without slots\r\n";
 inline constexpr char kLongCursorReply[] =
-    "-ERR the members at the ends of the range are too long for steps; send the command again\r\n";
+    "-ERR the members at the ends of the range are too long to continue the removal; send the "
+    "command again\r\n";
 
 }  // namespace kdb::routing

@@ -17,8 +17,8 @@ constexpr char kTimeouts[] = R"(
 TIMEOUT no catalog to find the owner of slot 5 within 10 s; nothing was executed
 TIMEOUT no owner for any slot within 10 s; nothing was executed
 TIMEOUT no owner for slot 5 within 10 s; nothing was executed
-TIMEOUT slot 5 has moved, and its former owner did not answer within 10 s; nothing was executed
-TIMEOUT slot 5 is moving, and no group accepted its commands within 10 s; nothing was executed
+TIMEOUT slot 5 has migrated, and its former owner did not answer within 10 s; nothing was executed
+TIMEOUT slot 5 is migrating, and no group accepted its commands within 10 s; nothing was executed
 TIMEOUT no leader for slot 5 within 10 s; nothing was executed
 TIMEOUT the command for slot 5 had to wait for earlier commands on this connection, which were not answered within 10 s; nothing was executed
 TIMEOUT no answer for slot 5 within 10 s; nothing was executed
@@ -103,8 +103,8 @@ TEST_F(RouterErrorTexts, AWriteToAnotherDatabaseMayWaitForItsLimit) {
   link.Executed(1, {CodeResult(ResultCode::kFrozen)});
   RunFor(milliseconds(10001));
   EXPECT_EQ(reply,
-            "-TIMEOUT slot 128 is moving, or its database is near its limit; no group accepted the "
-            "write within 10 s; nothing was executed\r\n");
+            "-TIMEOUT slot 128 is migrating, or its database is near its limit; no group accepted "
+            "the write within 10 s; nothing was executed\r\n");
 }
 
 TEST_F(RouterErrorTexts, TheFormerOwnerIsSilent) {

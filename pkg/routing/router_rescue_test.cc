@@ -18,7 +18,8 @@ using ::testing::UnorderedElementsAre;
 class RouterRescue : public RouterFixture {
  protected:
   static constexpr char kDown[] =
-      "-CLUSTERDOWN shard group 1 is being rescued; nothing was executed. Try again later";
+      "-CLUSTERDOWN shard group 1 is in quorum-loss recovery; nothing was executed. Try again "
+      "later";
 
   void SetUp() override {
     RouterFixture::SetUp();

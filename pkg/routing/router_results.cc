@@ -65,7 +65,7 @@ void Router::OnResult(OpPtr op, const wire::Result& result) {
     case wire::ResultCode::kUnfinished:
       return OnUnfinished(std::move(op), result.reply);
     case wire::ResultCode::kHeld:
-      op->awaits = Awaited::kCopy;
+      op->setback = Setback::kKeyIsCopied;
       return OnDeferred(std::move(op));
     case wire::ResultCode::kNeeds:
       return OnNeeds(std::move(op));
@@ -121,7 +121,7 @@ void Router::OnOutcomeUnknown(OpPtr op) {
 void Router::ReadAgain(OpPtr op) {
   if (op->unwanted()) return Drop(std::move(op));
   const uint64_t gid = op->gid;
-  op->rode = true;
+  op->retried_read = true;
   if (op->order == nullptr) return groups_.SessionOf(gid).Enqueue(std::move(op));
   places_.Keep(std::move(op), Place::kTurn, gid);
 }
@@ -136,7 +136,7 @@ void Router::OnRefused(OpPtr op, const wire::Result& result) {
                           : result.code == wire::ResultCode::kNotOwner;
   if (lost) WantCatalog();
   const bool starves = !op->writes() && op->refusals >= Refusals::kRetriesBeforeClaim;
-  if (result.lent && op->awaits == Awaited::kLoan && starves && cross_group_ != nullptr) {
+  if (result.lent && op->setback == Setback::kSlotIsLocked && starves && cross_group_ != nullptr) {
     Slots slots = op->slots;
     slots.push_back(*result.lent);
     cross_group_->Claim(*op, op->gid, slots);
@@ -160,7 +160,7 @@ void Router::OnDeferred(OpPtr op) {
 // Each step gets the whole deadline, so a key of any size can be finished.
 void Router::OnUnfinished(OpPtr op, std::string_view cursor) {
   op->cursor = cursor;
-  op->awaits = Awaited::kAnswer;
+  op->setback = Setback::kNone;
   if (op->bytes() > wire::kMaxRequestBytes) return live_.Finish(std::move(op), kLongCursorReply);
   live_.RenewDeadline(*op);
   NoteTurn(*op);
@@ -228,7 +228,7 @@ void Router::Expire(ShardOp& op) {
 void Router::EndRound(ShardOp& op, uint64_t home, const wire::Result& result) {
   answered_ = true;
   if (op.answered) return LeaveRound(op);
-  if (op.script_id != 0 && op.awaits == Awaited::kRuns) hints_.NoteMissed(op.script_id);
+  if (op.script_id != 0 && op.setback == Setback::kMissedData) hints_.NoteMissed(op.script_id);
   OnReply(places_.Take(op), home, result);
 }
 
@@ -242,7 +242,8 @@ void Router::FailRound(ShardOp& op, Reply reply) {
   }
   if (op.answered || !goes_direct) return live_.Finish(places_.Take(op), std::move(reply));
   op.crossing = Crossing::kDirect;
-  op.awaits = Awaited::kAnswer;
+  op.setback = Setback::kNone;
+  op.timeout_reason = Awaited::kAnswer;
   places_.Keep(places_.Take(op), Place::kBehind);
 }
 

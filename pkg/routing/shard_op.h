@@ -114,6 +114,15 @@ enum class Awaited : uint8_t {
   kAnswer,       // sent, or about to be
 };
 
+// Says what stopped an op's last attempt, if that affects how the op is routed next.
+enum class Setback : uint8_t {
+  kNone,
+  kKeyIsCopied,     // the op pauses, and then goes into the log alone
+  kSlotIsLocked,    // a read that is refused repeatedly claims the slot
+  kNoRoomForReply,  // the read has already queued for room, and does not queue again
+  kMissedData,      // a run lacked data from other groups, which the script's hints record
+};
+
 // Whether a question for all groups fails while one of them is abandoned, or leaves that one out.
 enum class Coverage : uint8_t { kAllGroups, kLiveGroups };
 
@@ -166,14 +175,16 @@ struct ShardOp : Ticket {
   Coverage coverage = Coverage::kAllGroups;
   Crossing crossing = Crossing::kAsNeeded;
   Reach reach = Reach::kAny;
-  Awaited awaits = Awaited::kAnswer;  // the last reason that its place does not show
+  Setback setback = Setback::kNone;
+  // Only for the text of a -TIMEOUT, if neither the op's place nor `setback` shows the reason.
+  Awaited timeout_reason = Awaited::kAnswer;
   // Its client has the answer, or is gone. A batch or a round that has the op keeps it to its end.
   bool answered = false;
   // One of several for a command with many keys: each waits for the one before it, so that other
   // clients' commands come in between.
   bool step = false;
   // A read that was sent in vain. It does not ride the log, and is not tried again.
-  bool rode = false;
+  bool retried_read = false;
   bool resumes = false;   // it was last encoded with the resume bit
   bool in_doubt = false;  // a round may have executed it
   uint8_t refusals = 0;   // how often it had to rest; saturates
@@ -217,7 +228,7 @@ struct ShardOp : Ticket {
   // It may walk over all keys, or is a script that did not fit its batch: nobody else should wait
   // behind it.
   bool walks() const {
-    if (rode && has_command(redis::IsEval)) return true;
+    if (retried_read && has_command(redis::IsEval)) return true;
     if (for_all_groups()) return !command->is(redis::kAboutScripts);
     if (slots.empty()) return command->level < kLoanLevel;  // a round's fetch is short
     return slots.size() == shard::kSlots || command->route == redis::Route::kScan;

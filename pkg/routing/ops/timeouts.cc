@@ -8,6 +8,22 @@
 namespace kdb::routing {
 namespace {
 
+Awaited LastAwaited(const ShardOp& op) {
+  switch (op.setback) {
+    case Setback::kKeyIsCopied:
+      return Awaited::kCopy;
+    case Setback::kSlotIsLocked:
+      return Awaited::kLoan;
+    case Setback::kNoRoomForReply:
+      return Awaited::kRoom;
+    case Setback::kMissedData:
+      return Awaited::kRuns;
+    case Setback::kNone:
+      break;
+  }
+  return op.timeout_reason;
+}
+
 Awaited AwaitedByParked(const ShardOp& op, const SlotRoutes& routes) {
   if (routes.table() == nullptr) return Awaited::kCatalog;
   if (op.slots.empty()) return Awaited::kAnyOwner;
@@ -15,24 +31,26 @@ Awaited AwaitedByParked(const ShardOp& op, const SlotRoutes& routes) {
     if (routes[slot].owner.gid == 0) return Awaited::kOwner;
     if (routes[slot].draining != 0) return Awaited::kFormerOwner;
   }
-  if (op.awaits == Awaited::kCopy || op.awaits == Awaited::kLoan) return op.awaits;
+  const Awaited last = LastAwaited(op);
+  if (last == Awaited::kCopy || last == Awaited::kLoan) return last;
   if (op.place == Place::kDeferred) return Awaited::kEntry;
   return op.database != 0 && op.writes() ? Awaited::kAdmission : Awaited::kTransfer;
 }
 
 Awaited AwaitedBy(const ShardOp& op, const SlotRoutes& routes, const Groups& groups) {
   if (IsParked(op.place)) return AwaitedByParked(op, routes);
+  const Awaited last = LastAwaited(op);
   if (op.place == Place::kRound) {
     auto is_led = [&](shard::Slot slot) {
       return groups.ViewOf(routes[slot].owner.gid).has_leader;
     };
     const bool all_led = std::ranges::all_of(op.slots, is_led);
-    return all_led || op.awaits == Awaited::kTurn ? op.awaits : Awaited::kRoundLeader;
+    return all_led || last == Awaited::kTurn ? last : Awaited::kRoundLeader;
   }
   if (op.gid == 0) return Awaited::kTurn;
   if (!groups.ViewOf(op.gid).has_leader) return Awaited::kLeader;
-  if (op.awaits == Awaited::kCopy) return op.awaits;
-  return op.place == Place::kTurn ? Awaited::kTurn : op.awaits;
+  if (last == Awaited::kCopy) return last;
+  return op.place == Place::kTurn ? Awaited::kTurn : last;
 }
 
 }  // namespace

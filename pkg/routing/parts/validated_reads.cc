@@ -68,7 +68,8 @@ void ValidatedReads::OnAnswer(Read& read, Reply reply) {
   if (read.versions.empty() && !reply.is_error()) {
     read.versions = ParseVersions(reply.bytes, read.op->args.size() - 1);
     if (!read.versions.empty()) return;
-    reply = Reply::Error(ReplyKind::kRoundFailed, "ERR a shard group sent no versions of keys");
+    reply = Reply::Error(ReplyKind::kRoundFailed,
+                         "ERR a shard group did not return the versions of the keys");
   }
   if (room_ != nullptr && reply.bytes.size() > kSmallReplyBytes) {
     read.room = room_;
