@@ -35,11 +35,12 @@ absl::Status StateOfMove(const catalog::Catalog& catalog, uint64_t gid,
   }
   if (!left.empty()) {
     return absl::AbortedError(
-        fmt::format("the move was cancelled: shard group {} has {} of the {} slots", gid,
+        fmt::format("the slot migration was cancelled: shard group {} has {} of the {} slots", gid,
                     slots.size() - missing, slots.size()));
   }
   return absl::DeadlineExceededError(
-      fmt::format("the move goes on: {} of {} slots are left; repeat the command to wait for them",
+      fmt::format("the slot migration is still running: {} of {} slots are left; repeat the "
+                  "command to wait for them",
                   missing, slots.size()));
 }
 
@@ -146,10 +147,11 @@ class MetaCatalogAdmin final : public CatalogAdmin {
       // An earlier release only assigns slots without an owner, and has waited for that.
       if (absl::IsUnimplemented(reply.status())) return moving.done(absl::OkStatus());
       const absl::Status state =
-          reply.ok() ? StateOfMove(reply->catalog(), moving.gid, moving.slots)
-                     : absl::DeadlineExceededError(
-                           "the move has begun, but meta does not say how far it is: " +
-                           std::string(reply.status().message()));
+          reply.ok()
+              ? StateOfMove(reply->catalog(), moving.gid, moving.slots)
+              : absl::DeadlineExceededError(
+                    "the slot migration has started, but meta did not report its progress: " +
+                    std::string(reply.status().message()));
       const bool waits = absl::IsDeadlineExceeded(state) && !absl::IsCancelled(reply.status());
       if (!waits || Steady::now() >= moving.until) return moving.done(state);
       AwaitMove(std::move(moving), kMovePoll);

@@ -128,9 +128,10 @@ TEST(CatalogAdminTest, AMoveIsDoneWhenAllSlotsHaveArrived) {
 
 TEST(CatalogAdminTest, AMoveThatIsCancelledOrTakesLongSaysHowFarItIs) {
   EXPECT_EQ(MovingMeta(MovingMeta::kCancelled).AskToMove().message(),
-            "the move was cancelled: shard group 2 has 1 of the 2 slots");
+            "the slot migration was cancelled: shard group 2 has 1 of the 2 slots");
   EXPECT_EQ(MovingMeta(MovingMeta::kNever).AskToMove().message(),
-            "the move goes on: 1 of 2 slots are left; repeat the command to wait for them");
+            "the slot migration is still running: 1 of 2 slots are left; repeat the command to "
+            "wait for them");
 }
 
 }  // namespace

@@ -29,8 +29,8 @@ bool ConfirmsLibraries(std::string_view reply) {
 std::string ReplyAfterCopying(std::string reply, std::string_view outcome) {
   if (!outcome.starts_with('-') || reply.starts_with('-')) return reply;
   return fmt::format(
-      "-UNKNOWN the libraries were changed, but a shard group has not confirmed its copy. It gets "
-      "one as soon as it can. The copying ended with: {}",
+      "-UNKNOWN the libraries were changed, but a shard group has not confirmed its copy. The copy "
+      "is retried in the background. Last error: {}",
       outcome.substr(1));
 }
 

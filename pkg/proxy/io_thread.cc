@@ -173,7 +173,7 @@ void IoThread::Remove(Connection& connection, CloseReason reason) {
   }
   if (reason == CloseReason::kTimeout) {
     shared_.logger->warn(
-        "disconnected client {}: its unfinished request holds memory that others wait for "
+        "disconnected client {}: its unfinished request uses memory that other clients need "
         "(max-input-total)",
         connection.session().info().address);
   }

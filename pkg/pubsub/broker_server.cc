@@ -53,7 +53,7 @@ class BrokerServer::Stream final : public net::Handler {
     }
     if (!welcome_) return Welcome(frame);
     if (feed_->unhandled_bytes.fetch_add(body.size()) > kMaxFeedBytes) {
-      return absl::ResourceExhaustedError("the broker is too slow for what this proxy publishes");
+      return absl::ResourceExhaustedError("the broker cannot keep up with this proxy's messages");
     }
     server_.thread_->Post(
         [&server = server_, feed = feed_, bytes = body.size(), frame = std::move(frame)] {
@@ -102,9 +102,9 @@ BrokerServer::BrokerServer(net::Loop& loop, obs::Registry& metrics)
       cut_off_(
           metrics.AddCounter("kdb_pubsub_feeds_cut_off_total",
                              "Proxies disconnected because they left too many messages unread")),
-      dropped_(metrics.AddCounter(
-          "kdb_pubsub_messages_dropped_total",
-          "Messages of scripts, transactions and key events dropped because too many waited")),
+      dropped_(metrics.AddCounter("kdb_pubsub_messages_dropped_total",
+                                  "Messages of scripts, transactions and keyspace notifications "
+                                  "dropped from a full queue")),
       thread_(NewThreadExecutor("pubsub")),
       tick_(std::make_unique<Periodic>(*thread_, kReassureEvery, [this] { broker_.Tick(); })),
       reassure_(std::make_unique<Periodic>(loop, kReassureEvery, [this] { Reassure(); })) {}

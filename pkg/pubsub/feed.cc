@@ -77,8 +77,8 @@ void Feed::DropLeft() {
     const Group& group = entry.second;
     if (!group.left_at.has_value()) return false;
     if (group.feed->has_leader() && clock_.Monotonic() - *group.left_at < kLinger) return false;
-    group.feed->Close(
-        fmt::format("TIMEOUT shard group {} has left; nothing was published", entry.first));
+    group.feed->Close(fmt::format(
+        "TIMEOUT shard group {} has left the cluster; nothing was published", entry.first));
     return true;
   });
 }
@@ -90,9 +90,9 @@ void Feed::DropAbandoned(const catalog::Catalog& catalog) {
   if (before == abandoned_ || groups_.empty()) return;
   std::erase_if(groups_, [&catalog](const auto& entry) {
     if (!shard::IsAbandoned(catalog, entry.first)) return false;
-    entry.second.feed->Close(
-        fmt::format("CLUSTERDOWN shard group {} is being rescued; nothing was published. Try again",
-                    entry.first));
+    entry.second.feed->Close(fmt::format(
+        "CLUSTERDOWN shard group {} is in quorum-loss recovery; nothing was published. Try again",
+        entry.first));
     return true;
   });
   OnHappening(Gap());
@@ -181,8 +181,8 @@ void Feed::Submit(const Ticket& ticket, uint64_t gid, pubsubpb::Request request)
   for (const auto& [_, group] : groups_) bytes += group.feed->bytes();
   if (bytes > 0 && bytes + request.ByteSizeLong() > kMaxPublishingBytes) {
     return OnHappening(Outcome{.ticket = ticket,
-                               .error = "TIMEOUT too many messages of this proxy wait to be "
-                                        "published; this one was not. Send it again later"});
+                               .error = "TIMEOUT too many messages are queued in this proxy; "
+                                        "nothing was published. Try again later"});
   }
   if (IsSignal(request) && PassOn(/*gid=*/0, ticket, request)) return;
   Place({ticket, gid, std::move(request), clock_.Monotonic() + options_.deadline});
@@ -261,9 +261,10 @@ void Feed::PlaceHeld() {
 void Feed::ExpireHeld() {
   for (; !held_.empty() && held_.front().deadline <= clock_.Monotonic(); held_.pop_front()) {
     held_bytes_ -= held_.front().request.ByteSizeLong();
-    const std::string why = AnyGroup() == nullptr
-                                ? "no shard group owns any slot"
-                                : "a shard group that leaves did not answer earlier messages";
+    const std::string why =
+        AnyGroup() == nullptr
+            ? "no shard group owns any slot"
+            : "a shard group that is being removed did not answer earlier messages";
     OnHappening(Outcome{.ticket = held_.front().ticket,
                         .error = "TIMEOUT " + why + "; nothing was published"});
   }

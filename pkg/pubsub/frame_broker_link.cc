@@ -19,7 +19,7 @@ class Reader final : public net::Handler {
     // Shared: its messages go to several threads.
     auto frame = std::make_shared<pubsubpb::BrokerFrame>();
     if (!frame->ParseFromArray(body.data(), static_cast<int>(body.size()))) {
-      return absl::InvalidArgumentError("a malformed frame of a broker");
+      return absl::InvalidArgumentError("the broker sent a malformed frame");
     }
     (*owner_)->OnFrame(std::move(frame));
     return absl::OkStatus();

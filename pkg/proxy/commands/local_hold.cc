@@ -17,8 +17,8 @@ using HoldReplies = const routing::GroupReplies&;
 // A client has this long to repeat a command that began a hold in only some groups.
 constexpr int64_t kMaxHoldRetryMs = 60'000;
 constexpr char kHoldGapReply[] =
-    "-ERR the hold had a gap in some shard group, so keys may have expired; release it with CONFIG "
-    "SET expiry-hold 0, and start the import again\r\n";
+    "-ERR the expiry pause was interrupted in a shard group, so keys may have expired; end the "
+    "pause with CONFIG SET expiry-hold 0, and start the import again\r\n";
 
 // A later start deletes the held keys that are due by then.
 bool LosesHeldKeys(const HoldSummary& before, int64_t start_ms) {
@@ -72,7 +72,7 @@ void AlignHolds(const LocalCall::ShardsRunner& shards, int64_t start_ms, LocalCa
          [done = std::move(done)](HoldReplies replies) mutable {
            absl::StatusOr<HoldSummary> holds = HoldsOfAllGroups(replies);
            if (holds.ok() && holds->uneven) {
-             holds = absl::AbortedError("the hold ended or changed meanwhile");
+             holds = absl::AbortedError("the expiry pause ended or changed during the command");
            }
            done(holds.ok() ? "+OK\r\n" : HoldFailure(holds.status(), /*changed_before=*/true));
          });

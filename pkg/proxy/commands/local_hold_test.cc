@@ -65,7 +65,7 @@ TEST_F(LocalHoldTest, APromptRetryCompletesAHold) {
 }
 
 TEST_F(LocalHoldTest, AHoldWithAGapIsNotRenewed) {
-  const auto refused = ::testing::StartsWith("-ERR the hold had a gap");
+  const auto refused = ::testing::StartsWith("-ERR the expiry pause was interrupted");
   clock_.wall_ms = 60'008;
   const std::string early = Held(7, 9000), late = Held(60'008, 9000);
   step_replies_ = {{early, none_}, {none_, early}, {late, early}};

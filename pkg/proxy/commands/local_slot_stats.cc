@@ -66,10 +66,10 @@ absl::StatusOr<std::vector<SlotFigures>> FiguresOfSlots(
     const absl::StatusOr<metapb::ListWeightsReply>& weights) {
   if (rpc::LacksCall(weights.status())) {
     return redis::ClientError(
-        "ERR the meta servers run an older release, which has no figures of slots");
+        "ERR the meta servers run an older release, which has no slot statistics");
   }
   if (!weights.ok()) {
-    return redis::ClientError(fmt::format("ERR cannot get the figures from meta: {}",
+    return redis::ClientError(fmt::format("ERR cannot get slot statistics from meta: {}",
                                           redis::ErrorText(weights.status())));
   }
   std::vector<SlotFigures> figures(redis::kClusterSlots);
@@ -78,7 +78,7 @@ absl::StatusOr<std::vector<SlotFigures>> FiguresOfSlots(
     const auto stats = weights->slot_stats().find(range.gid());
     if (stats == weights->slot_stats().end()) {
       return redis::ClientError(
-          fmt::format("ERR shard group {} has not reported its slots lately, or runs an older "
+          fmt::format("ERR shard group {} has not reported its slots recently, or runs an older "
                       "release; try again in a few seconds",
                       range.gid()));
     }

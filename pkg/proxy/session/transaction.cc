@@ -81,7 +81,7 @@ std::string Transaction::Watch(std::vector<std::string> keys, uint8_t database,
   if (versions.starts_with('-')) return versions;
   const std::optional<resp::Reply> reply = resp::ReadReply(versions);
   if (!reply || reply->elements.size() != keys.size()) {
-    return "-ERR the shard group does not say whether the keys change\r\n";
+    return "-ERR the shard group did not return the versions of the watched keys\r\n";
   }
   for (size_t i = 0; i < keys.size(); ++i) {
     std::pair key(database, std::move(keys[i]));
