@@ -24,6 +24,7 @@ FIRST_PORT, LAST_PORT = 13_590, 32_000  # of tests: above those that a standalon
 # Another test's writes can hold up a sync for seconds. That must not end a leadership.
 PATIENT_SYNCS = "--fsync-stall=60s"
 SHARED_DISK = [] if instrumented.TIMED else [PATIENT_SYNCS]
+_DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))  # ignores http_proxy
 # A new kv server fills log segments with zeros. With the default of 32 MiB, that is more than most tests write.
 SMALL_SEGMENTS = [] if instrumented.TIMED or instrumented.BENCHMARK else ["--segment-size=4MiB"]
 # On a busy machine, copying a value of 16 MiB can outlast an election timeout, and a few such values the proxy's deadline.
@@ -89,7 +90,7 @@ def free_ports(count=PORTS):
 def http(address, path, timeout=2):
     """Status and body; status 0 when nobody answers."""
     try:
-        with urllib.request.urlopen(f"http://{address}{path}", timeout=timeout) as reply:
+        with _DIRECT.open(f"http://{address}{path}", timeout=timeout) as reply:
             return reply.status, reply.read().decode()
     except urllib.error.HTTPError as e:
         return e.code, e.read().decode()
