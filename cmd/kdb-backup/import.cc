@@ -10,6 +10,7 @@
 
 #include "cmd/kdb-backup/print.h"
 #include "pkg/base/clock.h"
+#include "pkg/base/random.h"
 #include "pkg/base/status.h"
 #include "pkg/client/connection.h"
 #include "pkg/env/file_system.h"
@@ -49,7 +50,8 @@ class Importer {
   absl::Status Load() {
     const steady_clock::time_point start = steady_clock::now();
     rdb::Input in = Read("importing", 0);
-    migrate::LoadOptions options{.skips_refused_libraries = flags_.skip};
+    migrate::LoadOptions options{.skips_refused_libraries = flags_.skip, .run_id = SystemSeed()};
+    options.now_ms = [] { return SystemClock().WallMillis(); };
     options.report = [](const std::string& line) { Print(stdout, "{}\n", line); };
     if (flags_.replace) options.existing = migrate::Existing::kReplace;
     if (flags_.keep_existing) options.existing = migrate::Existing::kKeep;

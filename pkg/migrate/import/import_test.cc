@@ -5,7 +5,7 @@
 #include <fstream>
 #include <sstream>
 
-#include "pkg/base/status.h"
+#include "pkg/migrate/import/fixture_test.h"
 #include "pkg/migrate/import/large_element.h"
 #include "pkg/migrate/import/loader.h"
 #include "pkg/migrate/import/target.h"
@@ -19,47 +19,11 @@ namespace {
 using namespace std::string_literals;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
-using Words = std::vector<std::string>;
-
-// Records commands. It answers one for each Receive, with +OK unless `replies` has another reply.
-class FakeProxy final : public client::Connection {
- public:
-  absl::Status Send(std::string_view bytes) override {
-    while (const std::optional<resp::Reply> request = resp::ReadReply(bytes)) {
-      commands.emplace_back();
-      for (const resp::Reply& word : request->elements) commands.back().emplace_back(word.text);
-      bytes.remove_prefix(resp::ReplyLength(bytes).value_or(0));
-    }
-    most_unanswered = std::max(most_unanswered, commands.size() - answered);
-    return absl::OkStatus();
-  }
-  absl::Status Receive(std::string* bytes) override {
-    if (answered == commands.size()) return absl::UnavailableError("no reply is due");
-    const auto reply = replies.find(answered++);
-    bytes->append(reply == replies.end() ? "+OK\r\n" : reply->second);
-    return absl::OkStatus();
-  }
-
-  std::map<size_t, std::string> replies;  // by the number of the command
-  std::vector<Words> commands;
-  size_t answered = 0;
-  size_t most_unanswered = 0;
-};
 
 std::string SavedFile(const std::string& name) {
   std::ostringstream content;
   content << std::ifstream("../rdb/testdata/" + name, std::ios::binary).rdbuf();
   return content.str();
-}
-
-std::string FileWith(const std::string& items) {
-  return "REDIS0012" + items + "\xFF" + std::string(8, '\0');
-}
-
-std::string Encoded(std::string_view text) {
-  std::string bytes;
-  rdb::AppendString(bytes, text);
-  return bytes;
 }
 
 std::string StreamWith(const std::vector<std::string_view>& fields) {
@@ -69,42 +33,6 @@ std::string StreamWith(const std::vector<std::string_view>& fields) {
   encoder.Finish(item);
   return item;
 }
-
-class Import : public ::testing::Test {
- protected:
-  // Returns what the user sees after the first pass.
-  std::string Check(const std::string& file) {
-    const auto open = [&](uint64_t offset) { return Open(file, offset); };
-    absl::StatusOr<Survey> survey = SurveyFile(open, checks_);
-    if (!survey.ok()) return std::string(survey.status().message());
-    survey_ = *std::move(survey);
-    return Describe(survey_);
-  }
-  absl::Status Load(const std::string& file) {
-    EXPECT_THAT(Check(file), HasSubstr("written by"));
-    rdb::Input in = Open(file, 0);
-    KDB_ASSIGN_OR_RETURN(loaded_, LoadFile(in, survey_, options_, target_));
-    return absl::OkStatus();
-  }
-  rdb::Input Open(std::string_view file, uint64_t offset) const {
-    return {file.substr(offset), {.string_bytes = checks_.limits.string_bytes()}};
-  }
-  void Choose(const Words& words) {
-    checks_.databases = DatabaseChoice::Parse(words, UINT64_MAX).value();
-  }
-  Words CommandNames() const {
-    Words names;
-    for (const Words& command : proxy_.commands) names.push_back(command[0]);
-    return names;
-  }
-
-  SurveyOptions checks_{.now_ms = 1000};
-  LoadOptions options_;
-  Loaded loaded_;
-  Survey survey_;
-  FakeProxy proxy_;
-  Pipeline target_{proxy_};
-};
 
 TEST_F(Import, CountsKeysAndLibraries) {
   EXPECT_THAT(Check(SavedFile("redis-7.4.rdb")),
@@ -347,26 +275,26 @@ TEST_F(Import, KeepsExistingKeysWhole) {
                     {1, "$-1\r\n"},
                     {2, busy},
                     {3, ":0\r\n"},
-                    {4, busy},
-                    {5, ":1\r\n"},
-                    {6, ":2\r\n"},
-                    {7, ":0\r\n"}};
+                    {14, ":3\r\n"},
+                    {19, "*3\r\n:1\r\n:0\r\n:1\r\n"},
+                    {21, ":1\r\n"},
+                    {22, ":2\r\n"},
+                    {33, ":2\r\n"},
+                    {38, kRenamed}};
   const std::string existing =
       "\xF5\1f\0\1k\1v\1\1l\1\1p\1\1m\3\1p\1q\1r\1\1n\2"s + Encoded(std::string(300, 'z')) + "\1p";
   ASSERT_EQ(Load(FileWith(existing + "\1\1o\2\1p\1q")), absl::OkStatus());
-  ASSERT_THAT(CommandNames(), ElementsAre("FUNCTION", "SET", "RESTORE", "EXISTS", "RESTORE",
-                                          "EXISTS", "LLEN", "EXISTS", "RESTORE", "RESTORE"));
+  ASSERT_EQ(fmt::format("{}", fmt::join(CommandNames(), " ")),
+            "FUNCTION SET RESTORE "
+            "EXISTS LLEN MULTI PERSIST RENAMENX DEL EXEC SET "
+            "RESTORE RESTORE RESTORE LLEN MULTI PERSIST RENAMENX DEL EXEC DEL "
+            "EXISTS LLEN "
+            "EXISTS LLEN MULTI PERSIST RENAMENX DEL EXEC SET "
+            "RESTORE RESTORE LLEN MULTI PERSIST RENAMENX DEL EXEC DEL");
   EXPECT_EQ(proxy_.commands[1].back(), "NX");
-  for (const size_t first : {2, 4, 8}) EXPECT_EQ(proxy_.commands[first][4], "ABSTTL");
-  EXPECT_EQ(proxy_.commands[9][4], "APPEND");
+  EXPECT_EQ(proxy_.commands[2][4], "ABSTTL");
+  EXPECT_EQ(proxy_.commands[32][4], "APPEND");
   EXPECT_EQ(loaded_.kept_keys, 4u);
-}
-
-TEST_F(Import, NamesAnIncompleteKeyThatARepetitionWouldKeep) {
-  options_ = {.parts = {.elements = 1}, .existing = Existing::kKeep};
-  proxy_.replies = {{0, ":0\r\n"}, {2, "-OOM the disk is full\r\n"}};
-  EXPECT_THAT(Load(FileWith("\1\1l\2\1p\1q\0\1k\1v"s)).ToString(),
-              HasSubstr("\"l\" in database 0 may be incomplete"));
 }
 
 TEST_F(Import, NeverAdvisesToDeleteAKeyThatMayBeTheUsers) {
@@ -383,10 +311,10 @@ TEST_F(Import, NamesACollectionBeforeItsFirstPartAndAfterItsLast) {
   options_.report = [&](const std::string& line) {
     lines.push_back(fmt::format("{} {} {}", proxy_.commands.size(), proxy_.answered, line));
   };
-  proxy_.replies[0] = ":0\r\n";
+  proxy_.replies = {{0, ":0\r\n"}, {10, ":2\r\n"}, {15, kRenamed}};
   ASSERT_EQ(Load(FileWith("\1\1l\2\1p\1q")), absl::OkStatus());
   EXPECT_THAT(lines,
-              ElementsAre("1 1 writing \"l\" in database 0", "3 3 finished \"l\" in database 0"));
+              ElementsAre("8 8 writing \"l\" in database 0", "16 16 finished \"l\" in database 0"));
 }
 
 TEST_F(Import, WarnsOfAKeptCollectionThatIsShorterThanInTheFile) {

@@ -26,6 +26,9 @@ class LargeElements {
   // Call it for each element in order. Returns whether the element needs a command of its own.
   bool Take(const rdb::Element& element);
 
+  // From the next Take on, commands write to `key`, which outlives this object.
+  void WriteTo(std::string_view key) { key_ = key; }
+
   // These describe the last element's command, or the RESTORE that has only that element.
   size_t argument_bytes() const;
   size_t request_bytes() const;
@@ -37,7 +40,7 @@ class LargeElements {
  private:
   void BuildCommand(const rdb::Element& element);
 
-  const std::string_view key_;
+  std::string_view key_;
   const rdb::Kind kind_;
   const size_t payload_bytes_;
   // A stream's part repeats the group and the consumer that it continues.

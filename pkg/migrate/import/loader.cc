@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -10,6 +12,7 @@
 #include "absl/strings/escaping.h"
 #include "pkg/base/status.h"
 #include "pkg/migrate/import/large_element.h"
+#include "pkg/migrate/import/staged_key.h"
 #include "pkg/migrate/quote_key.h"
 
 namespace kdb::migrate {
@@ -27,14 +30,7 @@ std::optional<std::string> ExistingLibrary(std::string_view error) {
   return std::string(error.substr(kStart.size(), error.size() - kStart.size() - kEnd.size()));
 }
 
-std::string_view LengthCommandOf(rdb::Kind kind) {
-  if (kind == rdb::Kind::kList) return "LLEN";
-  if (kind == rdb::Kind::kSet) return "SCARD";
-  if (kind == rdb::Kind::kHash) return "HLEN";
-  return kind == rdb::Kind::kStream ? "XLEN" : "ZCARD";
-}
-
-// Whether that command counts the element.
+// Whether the element counts in the length of its collection at that time.
 bool AddsToLength(const rdb::Element& element, int64_t now_ms) {
   if (const auto* field = std::get_if<rdb::Field>(&element)) {
     return !field->expire_ms || std::cmp_greater(*field->expire_ms, now_ms);
@@ -43,6 +39,35 @@ bool AddsToLength(const rdb::Element& element, int64_t now_ms) {
          std::holds_alternative<rdb::Scored>(element) ||
          std::holds_alternative<rdb::StreamEntry>(element);
 }
+
+// Counts the elements that a collection must still have at a later time.
+class LastingLength {
+ public:
+  explicit LastingLength(int64_t start_ms) : start_ms_(start_ms) {}
+
+  void Add(const rdb::Element& element) {
+    if (!AddsToLength(element, start_ms_)) return;
+    ++length_;
+    if (AddsToLength(element, start_ms_ + kHorizonMs)) return;
+    ++expiring_[static_cast<int64_t>(*std::get<rdb::Field>(element).expire_ms) / kMinuteMs];
+  }
+  // Allows for a cluster whose clock is a minute ahead.
+  int64_t At(int64_t now_ms) const {
+    int64_t length = length_;
+    for (const auto& [minute, fields] : expiring_) {
+      if (minute <= now_ms / kMinuteMs + 1) length -= fields;
+    }
+    return length;
+  }
+
+ private:
+  static constexpr int64_t kMinuteMs = 60'000;
+  static constexpr int64_t kHorizonMs = kMinuteMs * 60 * 24 * 30;  // longer than any import
+
+  const int64_t start_ms_;
+  int64_t length_ = 0;
+  std::map<int64_t, int64_t> expiring_;  // fields by minute
+};
 
 class Loader {
  public:
@@ -57,7 +82,11 @@ class Loader {
       if (record->what == rdb::Record::What::kLibrary) KDB_RETURN_IF_ERROR(LoadLibrary(*record));
     }
     KDB_RETURN_IF_ERROR(target_.Drain());
-    return std::move(loaded_);
+    if (lost_keys_ == 0) return std::move(loaded_);
+    return absl::AbortedError(
+        fmt::format("{} collections were deleted or evicted while the import wrote them; run one "
+                    "import at a time, and check the limits of the databases",
+                    lost_keys_));
   }
 
  private:
@@ -122,17 +151,18 @@ class Loader {
       };
       return reader_.ReadValue(set).status();
     }
+    staged_.reset();
     absl::Status status = LoadCollection(key);
-    if (status.ok() || !keeps() || stage_ != Stage::kPartial) return status;
-    return {status.code(), fmt::format("{}\nThe key {} may be incomplete. If so, delete it first: "
-                                       "--keep-existing would keep it.",
-                                       std::string(status.message()), FullName(key))};
+    // Without a connection, the temporary keys stay until the next run or their expiry.
+    if (staged_ && (status.ok() || absl::IsAborted(status))) status.Update(staged_->Discard());
+    return status;
   }
 
   absl::Status LoadCollection(const rdb::Record& key) {
     stage_ = Stage::kAbsent;
     found_existing_ = false;
     int64_t length = 0;
+    LastingLength lasting(survey_.options.now_ms);
     const TargetLimits& limits = survey_.options.limits;
     const auto restore = [&](const Part& part) { return Restore(key, part); };
     PartLimits part_limits = options_.parts;
@@ -141,23 +171,23 @@ class Loader {
     LargeElements large(key.text, key.kind, limits);
     const auto add = [&](const rdb::Element& element) -> absl::Status {
       if (AddsToLength(element, survey_.options.now_ms)) ++length;
+      if (keeps()) lasting.Add(element);
       if (stage_ == Stage::kDone) return absl::OkStatus();
       if (!large.Take(element)) return parts.Add(element);
       KDB_RETURN_IF_ERROR(parts.Flush());
       if (stage_ == Stage::kAbsent) KDB_RETURN_IF_ERROR(BeginWithoutPayload(key));
       if (stage_ == Stage::kDone) return absl::OkStatus();
-      return large.Post(element, target_);
+      return keeps() ? StageLarge(element, large) : large.Post(element, target_);
     };
     KDB_RETURN_IF_ERROR(reader_.ReadValue(add).status());
     KDB_RETURN_IF_ERROR(parts.Finish());
     if (found_existing_) return WarnIfShorter(key, length);
     if (stage_ != Stage::kPartial) return absl::OkStatus();
-    if (key.expire_ms) {  // no last part has set it
-      const std::string expiry = ExpiryArgument(key);
-      args_ = {"PEXPIREAT", key.text, expiry};
-      KDB_RETURN_IF_ERROR(target_.Post(args_, key.text));
-    }
-    return Complete(key);
+    if (keeps()) return Publish(key, lasting);
+    if (!key.expire_ms) return absl::OkStatus();
+    const std::string expiry = ExpiryArgument(key);  // no last part has set it
+    args_ = {"PEXPIREAT", key.text, expiry};
+    return target_.Post(args_, key.text);
   }
 
   absl::Status Select(uint64_t database) {
@@ -185,30 +215,31 @@ class Loader {
   // back with the later ones alone.
   absl::Status Restore(const rdb::Record& key, const Part& part) {
     if (stage_ == Stage::kDone) return absl::OkStatus();
+    const bool appends = stage_ == Stage::kPartial;
+    if (keeps() && (appends || !part.is_last)) return StagePart(key, part);
     const std::string expiry = part.is_last ? ExpiryArgument(key) : "0";
     args_ = {"RESTORE", key.text, expiry, part.payload};
-    if (stage_ == Stage::kPartial || !keeps()) {
-      args_.insert(args_.end(), {stage_ == Stage::kPartial ? "APPEND" : "REPLACE", "ABSTTL"});
-      stage_ = Stage::kPartial;
-      KDB_RETURN_IF_ERROR(target_.Post(args_, key.text, part.elements));
-      return part.is_last ? Complete(key) : absl::OkStatus();
-    }
+    if (!keeps()) args_.emplace_back(appends ? "APPEND" : "REPLACE");
     args_.emplace_back("ABSTTL");
-    uint64_t& kept = KeptLike(key);
-    if (part.is_last) {
-      stage_ = Stage::kDone;
-      return target_.Post(args_, key.text, part.elements, &kept);
-    }
-    // The other parts must wait for the answer, or they would go into an existing key.
-    KDB_RETURN_IF_ERROR(BeginUnlessExisting(key));
+    stage_ = part.is_last ? Stage::kDone : Stage::kPartial;
+    return target_.Post(args_, key.text, part.elements, keeps() ? &KeptLike(key) : nullptr);
+  }
+
+  absl::Status StagePart(const rdb::Record& key, const Part& part) {
+    const bool is_first = stage_ == Stage::kAbsent;
+    if (is_first) KDB_RETURN_IF_ERROR(BeginUnlessExisting(key));
     if (stage_ == Stage::kDone) return absl::OkStatus();
-    const uint64_t kept_before = kept;
-    KDB_RETURN_IF_ERROR(target_.Post(args_, key.text, part.elements, &kept));
-    KDB_RETURN_IF_ERROR(target_.Drain());
-    if (kept == kept_before) return absl::OkStatus();
-    stage_ = Stage::kDone;
-    options_.report(fmt::format("kept {}, which a client has just created", FullName(key)));
-    return absl::OkStatus();
+    args_ = {"RESTORE", staged_->name(), staged_ttl_, part.payload,
+             is_first ? "REPLACE" : "APPEND"};
+    return target_.Post(args_, key.text, part.elements);
+  }
+
+  absl::Status StageLarge(const rdb::Element& element, LargeElements& large) {
+    large.WriteTo(staged_->name());
+    large.Take(element);
+    KDB_RETURN_IF_ERROR(large.Post(element, target_));
+    args_ = {"PEXPIRE", staged_->name(), staged_ttl_};
+    return target_.Post(args_, staged_->name());
   }
 
   absl::Status BeginWithoutPayload(const rdb::Record& key) {
@@ -219,12 +250,10 @@ class Loader {
   }
 
   absl::Status BeginUnlessExisting(const rdb::Record& key) {
-    KDB_ASSIGN_OR_RETURN(const resp::Reply reply, target_.Call({"EXISTS", key.text}));
-    if (reply.type == resp::Reply::Type::kError) {
-      return absl::AbortedError(
-          fmt::format("the cluster refused {}: {}", QuoteKey(key.text), reply.text));
-    }
-    found_existing_ = reply.integer != 0;
+    KDB_ASSIGN_OR_RETURN(
+        const bool began,
+        staged_.emplace(key.text, key.kind, ExpiryArgument(key), options_.run_id, target_).Begin());
+    found_existing_ = !began;
     stage_ = found_existing_ ? Stage::kDone : Stage::kPartial;
     if (found_existing_) {
       ++KeptLike(key);
@@ -243,21 +272,28 @@ class Loader {
       options_.report(
           fmt::format("warning: kept {}, whose length is unknown: {}", FullName(key), reply.text));
     } else if (reply.integer < length) {
-      options_.report(fmt::format(
-          "warning: kept {}, whose length is {}, but {} in the file; if an interrupted import "
-          "left it, delete it and import again",
-          FullName(key), reply.integer, length));
+      options_.report(
+          fmt::format("warning: kept {}, whose length is {}, but {} in the file; if an interrupted "
+                      "import without --keep-existing "
+                      "left the key, delete the key and import again",
+                      FullName(key), reply.integer, length));
     }
     return absl::OkStatus();
   }
 
-  // When existing keys are kept, at most one collection may be incomplete at a time.
-  absl::Status Complete(const rdb::Record& key) {
-    if (keeps()) {
-      KDB_RETURN_IF_ERROR(target_.Drain());
+  absl::Status Publish(const rdb::Record& key, const LastingLength& lasting) {
+    KDB_RETURN_IF_ERROR(target_.Drain());
+    const int64_t length = lasting.At(options_.now_ms());
+    KDB_ASSIGN_OR_RETURN(const StagedKey::Outcome outcome, staged_->Publish(length));
+    if (outcome == StagedKey::Outcome::kPublished) {
       options_.report("finished " + FullName(key));
+    } else if (outcome == StagedKey::Outcome::kTaken) {
+      ++KeptLike(key);
+      options_.report(fmt::format("kept {}, which a client has just created", FullName(key)));
+    } else {
+      ++lost_keys_;
+      options_.report(fmt::format("left out {}, whose temporary key was deleted", FullName(key)));
     }
-    stage_ = Stage::kDone;
     return absl::OkStatus();
   }
 
@@ -268,6 +304,9 @@ class Loader {
   uint64_t database_ = 0;
   Stage stage_ = Stage::kAbsent;
   bool found_existing_ = false;  // EXISTS has found the current collection
+  std::optional<StagedKey> staged_;
+  const std::string staged_ttl_ = std::to_string(kStagedTtlMs);
+  uint64_t lost_keys_ = 0;
   std::vector<std::string_view> args_;
   Loaded loaded_;
   uint64_t kept_expired_keys_ = 0;

@@ -25,8 +25,10 @@ struct LoadOptions {
   PartLimits parts = {};
   Existing existing = Existing::kUnexpected;
   bool skips_refused_libraries = false;
+  uint64_t run_id = 0;  // random; names the temporary keys of Existing::kKeep
+  std::function<int64_t()> now_ms = [] { return 0; };  // Unix time, for Existing::kKeep
   // With Existing::kKeep, it gets a line before and after each collection that takes several
-  // commands. The process may be killed in between, so it must show the line at once.
+  // commands.
   std::function<void(const std::string&)> report = [](const std::string&) {};
 };
 
@@ -36,8 +38,8 @@ struct Loaded {
 };
 
 // `survey` is that of the same file, and `target` has database 0 selected. On success, all writes
-// are acknowledged. After an error, `target` is unusable. A failed import can be repeated; with
-// Existing::kKeep that would keep an incomplete collection, so the error names it.
+// are acknowledged. After an error, `target` is unusable. A failed import can be repeated. With
+// Existing::kKeep, a key appears only when it is complete.
 absl::StatusOr<Loaded> LoadFile(rdb::Input& in, const Survey& survey, const LoadOptions& options,
                                 CommandSink& target);
 

@@ -14,22 +14,25 @@ constexpr size_t kSendBytes = 64 << 10;
 
 absl::Status Pipeline::AwaitUntil(uint64_t unanswered_bytes) {
   KDB_RETURN_IF_ERROR(server_.Flush());
-  while (unanswered_bytes_ > unanswered_bytes) {
-    KDB_ASSIGN_OR_RETURN(const resp::Reply reply, server_.NextReply());
+  absl::Status refusal;
+  while (unanswered_bytes_ > (refusal.ok() ? unanswered_bytes : 0)) {
+    const absl::StatusOr<resp::Reply> next = server_.NextReply();
+    if (!next.ok()) return refusal.ok() ? next.status() : refusal;
+    const resp::Reply& reply = *next;
     const Unanswered& command = unanswered_.front();
     const bool is_error = reply.type == resp::Reply::Type::kError;
     const bool exists =
         reply.type == resp::Reply::Type::kNull || (is_error && reply.text.starts_with("BUSYKEY"));
     if (exists && command.declined != nullptr) {
       ++*command.declined;
-    } else if (is_error) {
-      return absl::AbortedError(
+    } else if (is_error && refusal.ok()) {
+      refusal = absl::AbortedError(
           fmt::format("the cluster refused {}: {}", QuoteKey(command.subject), reply.text));
     }
     unanswered_bytes_ -= command.bytes;
     unanswered_.pop_front();
   }
-  return absl::OkStatus();
+  return refusal;
 }
 
 absl::Status Pipeline::Enqueue(std::span<const std::string_view> args, std::string_view subject,

@@ -15,8 +15,8 @@
 namespace kdb::migrate {
 
 // It never sends a command twice: the proxy retries through fail-overs, and applies each once.
-// An error reply is ABORTED. After an error of Post or Drain, the pipeline is unusable. Not
-// thread-safe.
+// An error reply is ABORTED, and is returned once all queued commands are answered. After any
+// other error, the pipeline is unusable. Not thread-safe.
 class Pipeline final : public CommandSink {
  public:
   // The proxy counts a command's deadline from its arrival, so only a short queue may wait there.

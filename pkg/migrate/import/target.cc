@@ -42,8 +42,8 @@ absl::Status RequireAppend(Pipeline& target) {
   if (reply.text == "NOPERM No permissions to access a key") return absl::OkStatus();
   if (reply.text != "ERR syntax error") return RefusalOf("RESTORE", reply);
   return absl::FailedPreconditionError(
-      "the target cannot take an import; it is no ERaftKDB, or some of its servers need an "
-      "upgrade");
+      "the target cannot take an import; the target is not an ERaftKDB, or some of its servers "
+      "need an upgrade");
 }
 
 // Returns the number in an error such as "... the limit of 1024 bytes (setting max-key) ...".
@@ -102,10 +102,12 @@ absl::Status RequireEmpty(Pipeline& target, const DatabaseChoice& databases) {
     KDB_RETURN_IF_ERROR(Ask(target, {"SELECT", std::to_string(database)}).status());
     KDB_ASSIGN_OR_RETURN(const resp::Reply size, Ask(target, {"DBSIZE"}));
     if (size.integer == 0) continue;
-    return absl::FailedPreconditionError(fmt::format(
-        "the target is not empty (keys in database {}: {}); empty it with {}, or pass "
-        "--replace to overwrite the keys that the file also has, or --keep-existing to keep them",
-        database, size.integer, databases.takes_all() ? "FLUSHALL" : "FLUSHDB"));
+    return absl::FailedPreconditionError(
+        fmt::format("the target is not empty (keys in database {}: {}); pass --keep-existing to "
+                    "add only the missing keys, or --replace to overwrite the keys that the file "
+                    "also has. If nobody needs the data, empty it with {}. If an import into an "
+                    "empty target was interrupted, pass --replace",
+                    database, size.integer, databases.takes_all() ? "FLUSHALL" : "FLUSHDB"));
   }
   return Ask(target, {"SELECT", "0"}).status();
 }
