@@ -8,6 +8,7 @@
 #include "cmd/kdb-backup/verbs.h"
 #include "pkg/backup/complete_times.h"
 #include "pkg/backup/find.h"
+#include "pkg/backup/restore/restorable_times.h"
 #include "pkg/backup/restore/verify.h"
 #include "pkg/backup/time_text.h"
 #include "pkg/base/status.h"
@@ -15,7 +16,41 @@
 namespace kdb {
 namespace {
 
-absl::Status ListCluster(backup::Repository& repository) {
+// Returns 0 without --since.
+absl::StatusOr<int64_t> SinceMs(const Invocation& run) {
+  if (run.flags().since.empty()) return 0;
+  KDB_ASSIGN_OR_RETURN(const std::chrono::milliseconds since,
+                       backup::ParseDuration(run.flags().since));
+  return run.clock().WallMillis() - since.count();
+}
+
+std::vector<backup::Window> WindowsSince(std::vector<backup::Window> windows, int64_t since_ms) {
+  std::erase_if(windows, [&](const backup::Window& window) { return window.to_ms < since_ms; });
+  if (!windows.empty()) windows[0].from_ms = std::max(windows[0].from_ms, since_ms);
+  return windows;
+}
+
+absl::Status PrintRestorable(backup::Repository& repository, const backup::Inventory& inventory,
+                             const std::vector<backup::Window>& windows, bool with_stale) {
+  std::vector<absl::Status> unreadable;
+  KDB_ASSIGN_OR_RETURN(const auto times,
+                       backup::RestorableTimes(repository, inventory, windows, with_stale,
+                                               PrintedProgress(), &unreadable));
+  for (const absl::Status& error : unreadable) Print(stdout, "{}\n", std::string(error.message()));
+  if (times != windows && !with_stale) {
+    Print(stdout,
+          "some times are left out because of a failover, a slot migration, a clock jump or a "
+          "damaged object; a restore that refuses such a time names the nearest recovery points\n");
+  }
+  Print(stdout, "{}:\n{}",
+        with_stale ? "with --allow-stale, which accepts an older state of unreachable groups "
+                     "(perhaps half of a transaction), and recovery points from a wrong clock"
+                   : "restorable",
+        backup::DescribeWindows(times, times.size()));
+  return absl::OkStatus();
+}
+
+absl::Status ListCluster(backup::Repository& repository, int64_t since_ms) {
   KDB_ASSIGN_OR_RETURN(const backup::Inventory inventory, backup::ReadInventory(repository));
   constexpr const char* kRow = "{:<20}  {:<24}  {:>6}  {:>12}  {:>12}  {:>12}\n";
   Print(stdout, "cluster {}\n", repository.cluster_id());
@@ -33,15 +68,19 @@ absl::Status ListCluster(backup::Repository& repository) {
   KDB_ASSIGN_OR_RETURN(const auto windows, complete.Windows());
   KDB_ASSIGN_OR_RETURN(const auto with_stale, complete.Windows(/*with_stale=*/true));
   if (windows != backup::WindowsOf(inventory))
-    Print(stdout, "some times lack objects, and are left out; kdb-backup verify names them\n");
-  Print(stdout, "restorable:\n{}", backup::DescribeWindows(windows));
-  if (with_stale != windows) {
     Print(stdout,
-          "with --allow-stale, which takes an older state of groups that did not answer "
-          "(perhaps half of a transaction), and marks from a wrong clock:\n{}",
-          backup::DescribeWindows(with_stale));
+          "some times are left out because objects are missing; kdb-backup verify names the "
+          "objects\n");
+  if (!windows.empty() && windows.front().from_ms < since_ms) {
+    Print(stdout, "--since hides older times; the store has times from {} to {}\n",
+          backup::FormatTime(windows.front().from_ms), backup::FormatTime(windows.back().to_ms));
   }
-  return absl::OkStatus();
+  KDB_RETURN_IF_ERROR(PrintRestorable(repository, complete.inventory(),
+                                      WindowsSince(windows, since_ms), /*with_stale=*/false));
+  if (WindowsSince(with_stale, since_ms) == WindowsSince(windows, since_ms))
+    return absl::OkStatus();
+  return PrintRestorable(repository, complete.inventory(), WindowsSince(with_stale, since_ms),
+                         /*with_stale=*/true);
 }
 
 absl::Status VerifyDeeply(Invocation& run, backup::Repository& repository,
@@ -55,9 +94,9 @@ absl::Status VerifyDeeply(Invocation& run, backup::Repository& repository,
   const absl::StatusOr<backup::Verified> verified =
       backup::VerifyPoint(repository, point, scratch->options());
   if (absl::IsDataLoss(verified.status())) {
-    return absl::DataLossError(
-        fmt::format("{}. Run kdb-backup create --full: other backups use this one's files again",
-                    std::string(verified.status().message())));
+    return absl::DataLossError(fmt::format(
+        "{}. Run kdb-backup create --full: otherwise, later backups reuse the damaged files",
+        std::string(verified.status().message())));
   }
   KDB_RETURN_IF_ERROR(verified.status());
   Print(stdout,
@@ -79,19 +118,21 @@ void PrintFinding(const backup::Finding& finding) {
 }  // namespace
 
 absl::Status ListVerb(Invocation& run) {
+  KDB_ASSIGN_OR_RETURN(const int64_t since_ms, SinceMs(run));
   if (!run.flags().cluster.empty()) {
     KDB_ASSIGN_OR_RETURN(const auto repository, run.OpenRepository());
-    return ListCluster(*repository);
+    return ListCluster(*repository, since_ms);
   }
   KDB_ASSIGN_OR_RETURN(store::Store * store, run.OpenStore());
   KDB_ASSIGN_OR_RETURN(const std::vector<std::string> clusters, backup::ListClusters(*store));
   if (clusters.empty())
     Print(stdout,
-          "the store has no backups; --store names the place above the clusters' folders\n");
+          "the store has no backups; check that create or archive has run, and that --store names "
+          "the folder that contains the clusters' folders\n");
   for (const std::string& cluster : clusters) {
     if (cluster != clusters.front()) Print(stdout, "\n");
     backup::Repository repository(*store, cluster);
-    KDB_RETURN_IF_ERROR(ListCluster(repository));
+    KDB_RETURN_IF_ERROR(ListCluster(repository, since_ms));
   }
   return absl::OkStatus();
 }
@@ -99,11 +140,7 @@ absl::Status ListVerb(Invocation& run) {
 absl::Status FindVerb(Invocation& run) {
   backup::FindOptions options{
       .command = run.flags().command, .argument = run.flags().match, .progress = PrintedProgress()};
-  if (!run.flags().since.empty()) {
-    KDB_ASSIGN_OR_RETURN(const std::chrono::milliseconds since,
-                         backup::ParseDuration(run.flags().since));
-    options.since_ms = run.clock().WallMillis() - since.count();
-  }
+  KDB_ASSIGN_OR_RETURN(options.since_ms, SinceMs(run));
   KDB_ASSIGN_OR_RETURN(const auto repository, run.OpenRepository());
   KDB_ASSIGN_OR_RETURN(const backup::Inventory inventory,
                        backup::InventoryToSearch(*repository, options.since_ms));
@@ -113,8 +150,9 @@ absl::Status FindVerb(Invocation& run) {
   KDB_ASSIGN_OR_RETURN(const auto findings, backup::FindCommands(*repository, inventory, options));
   if (!findings.empty()) return absl::OkStatus();
   return absl::NotFoundError(
-      fmt::format("no such command in the log up to {}. The commands of a script are not in it: "
-                  "find EVAL, EVALSHA or FCALL",
+      fmt::format("no such command in the log up to {}. Check the spelling; for a newer command, "
+                  "retry after the next upload (10 s by default). The log does not have the "
+                  "commands that a script runs: find EVAL, EVALSHA or FCALL",
                   backup::FormatTime(inventory.marks.back().last_ms)));
 }
 

@@ -67,7 +67,7 @@ class ReplicatedStoreTest : public HistoryTest {
       const bool complete = std::ranges::any_of(windows, has);
       // As in any store, a time between two marks may be refused if slots moved between them.
       const bool in_move = absl::IsNotFound(point.status()) &&
-                           absl::StrContains(point.status().message(), "slots then");
+                           absl::StrContains(point.status().message(), "slots at that time");
       // A window ends at a mark, so it may leave out some seconds whose marks have not arrived.
       auto marks = [ms = time_ms](const MarkSpan& each) {
         return each.first_ms <= ms && ms <= each.last_ms;

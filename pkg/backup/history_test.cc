@@ -53,7 +53,7 @@ TEST_F(HistoryTest, ATimeThatTheLogCannotDateIsRefused) {
   const std::map<std::string, std::function<void()>> events = {
       {"changed its leader", [&] { cluster_.Elect(1); }},
       {"no steady clock", [&] { cluster_.group(1).lag_ms -= 1500; }},
-      {"moved slots", [&] { cluster_.Move(slot + 1, 1, 2); }}};
+      {"migrated slots", [&] { cluster_.Move(slot + 1, 1, 2); }}};
   Begin();
   for (const auto& [why, event] : events) {
     Pass(1);

@@ -138,10 +138,10 @@ int64_t LatestTimeOf(const Inventory& inventory) {
   return latest_ms;
 }
 
-std::string DescribeWindows(const std::vector<Window>& windows) {
-  constexpr size_t kMostLines = 20;
-  const size_t skipped = windows.size() - std::min(windows.size(), kMostLines);
-  std::string text = skipped > 0 ? fmt::format("  ({} earlier ones)\n", skipped) : "";
+std::string DescribeWindows(const std::vector<Window>& windows, size_t most_lines) {
+  const size_t skipped = windows.size() - std::min(windows.size(), most_lines);
+  std::string text =
+      skipped > 0 ? fmt::format("  ({} earlier ranges; kdb-backup list shows all)\n", skipped) : "";
   for (size_t i = skipped; i < windows.size(); ++i) {
     text += "  " + FormatTime(windows[i].from_ms);
     if (windows[i].to_ms != windows[i].from_ms) text += " to " + FormatTime(windows[i].to_ms);

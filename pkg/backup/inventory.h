@@ -20,7 +20,7 @@ inline constexpr int64_t kLongestSpanMs = 3600 * kLongestMarkGap.count();
 // Two processes that date marks by the same cluster differ by less than this.
 inline constexpr std::chrono::milliseconds kClocksDiffer{3'000};
 
-// Any time from one to the other can be restored. A backup without an archive is a single moment.
+// The times from one to the other, both included. A backup without an archive is a single moment.
 struct Window {
   int64_t from_ms = 0;
   int64_t to_ms = 0;
@@ -64,8 +64,8 @@ std::vector<Window> WindowsOf(const Inventory& inventory, bool with_stale = fals
 std::optional<int64_t> NewestTimeOf(const Inventory& inventory, bool with_stale = false);
 // Returns the latest time that any mark or backup has, or 0.
 int64_t LatestTimeOf(const Inventory& inventory);
-// Returns a line for each window, the newest 20 at most.
-std::string DescribeWindows(const std::vector<Window>& windows);
+// Returns a line for each window, the newest `most_lines` at most.
+std::string DescribeWindows(const std::vector<Window>& windows, size_t most_lines = 20);
 
 void ForEachPiece(const backuppb::Manifest& manifest,
                   absl::FunctionRef<void(const backuppb::Piece&)> visit);

@@ -64,6 +64,12 @@ bool WentBack(const backuppb::GroupMark& earlier, const backuppb::GroupMark& lat
   return later.term() != earlier.term() || later.log_time_ms() != earlier.log_time_ms();
 }
 
+bool IsDated(const backuppb::Mark& mark) {
+  return std::ranges::all_of(mark.groups(), [](const backuppb::GroupMark& group) {
+    return group.stale() || HasFingerprint(group);
+  });
+}
+
 int64_t EndOf(const backuppb::Mark& mark) { return std::max(mark.time_ms(), mark.ended_ms()); }
 
 bool HasSlots(const backuppb::GroupMark& mark) {
@@ -100,7 +106,8 @@ absl::StatusOr<shard::SlotGroups> SuppliersOf(const backuppb::Mark& mark) {
   std::array<const Claim*, shard::kSlots> best{};
   for (const backuppb::GroupMark& group : mark.groups()) {
     for (const Claim& claim : group.claims()) {
-      if (claim.last() >= shard::kSlots) return absl::DataLossError("a mark has a bad slot");
+      if (claim.last() >= shard::kSlots)
+        return absl::DataLossError("a recovery point has an invalid slot");
       for (uint32_t slot = claim.first(); slot <= claim.last(); ++slot) {
         if (best[slot] != nullptr && rank(*best[slot]) >= rank(claim)) continue;
         best[slot] = &claim;
@@ -113,8 +120,9 @@ absl::StatusOr<shard::SlotGroups> SuppliersOf(const backuppb::Mark& mark) {
     if (claim == nullptr || claim->kind() == Claim::HELD) continue;
     // The peer has shown that it does not serve the slot yet, so the old copy lacks no write.
     if (claim->kind() == Claim::MOVED && FindMark(mark, claim->peer()) != nullptr) continue;
-    return absl::AbortedError(fmt::format(
-        "slot {} has left group {} for one that did not report it", slot, suppliers[slot]));
+    return absl::AbortedError(
+        fmt::format("slot {} has left group {} for a group that did not report the slot", slot,
+                    suppliers[slot]));
   }
   return suppliers;
 }

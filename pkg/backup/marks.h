@@ -25,6 +25,10 @@ backuppb::Mark WithStaleGroupsOf(const backuppb::Mark& base, const backuppb::Mar
 bool WentBack(const backuppb::GroupMark& earlier, const backuppb::GroupMark& later);
 // Servers of release 0.3.0 put no term, rev, digest or log time into a mark.
 inline bool HasFingerprint(const backuppb::GroupMark& mark) { return mark.term() != 0; }
+// False for a mark of servers of release 0.3.0.
+bool IsDated(const backuppb::Mark& mark);
+// Without log times there is no cut between marks. A time then gets a mark that is at most so old.
+inline constexpr int64_t kOldMarkReachMs = 2000;
 // Returns the time after which no write of the mark was sent.
 int64_t EndOf(const backuppb::Mark& mark);
 // Relates the group's log time to the mark's time. A lead that the mark cannot prove counts as

@@ -12,6 +12,7 @@
 #include "pkg/backup/fake_cluster_test.h"
 #include "pkg/backup/restore/point_replay.h"
 #include "pkg/backup/restore/rdb_export.h"
+#include "pkg/backup/restore/restorable_times.h"
 #include "pkg/backup/time_text.h"
 #include "pkg/base/status.h"
 #include "pkg/testing/seeds.h"
@@ -220,6 +221,24 @@ class OracleTest : public ArchiveFixture, public ::testing::WithParamInterface<u
     return refused;
   }
 
+  // A restore accepts the edges of each listed range, and random times in it.
+  void CheckListedTimes(bool with_stale) {
+    const Inventory inventory = ReadInventory(repository_).value();
+    const std::vector<Window> listed =
+        RestorableTimes(repository_, inventory, WindowsOf(inventory, with_stale), with_stale)
+            .value();
+    int64_t total_ms = 0;
+    for (const auto [from_ms, to_ms] : listed) {
+      total_ms += to_ms - from_ms;
+      std::vector<int64_t> times = {from_ms, std::max(from_ms, to_ms - 1), to_ms};
+      for (int64_t ms = from_ms + 1; ms < to_ms; ms += Between(1, 2000)) times.push_back(ms);
+      PointFinder finder(repository_, inventory);
+      for (const int64_t ms : times)
+        EXPECT_EQ(finder.Find({.at_ms = ms, .allow_stale = with_stale}).status(), absl::OkStatus());
+    }
+    EXPECT_GT(total_ms, kOracleSeconds * 1000 / 2);
+  }
+
   Random dice_{GetParam()};
   bool faults_ = false;
   int writes_ = 0;
@@ -250,6 +269,7 @@ TEST_P(OracleTest, AnExportHasWhatTheClusterHadOrIsRefused) {
   EXPECT_GE(newest.mark.time_ms(), Now() - 1000);
   ExpectStateOf(newest.mark.time_ms(), Export(newest).value());
   EXPECT_EQ(CheckExports(calm_ms, newest.mark.time_ms()), 0);
+  for (const bool with_stale : {false, true}) CheckListedTimes(with_stale);
 }
 
 constexpr uint64_t kOracleSeeds = 8;

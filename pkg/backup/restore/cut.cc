@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <optional>
 #include <string_view>
 #include <vector>
@@ -34,7 +35,7 @@ struct CutPlace {
 };
 
 absl::Status Uncertain(uint64_t gid, std::string_view why) {
-  return absl::AbortedError(fmt::format("group {} {} then", gid, why));
+  return absl::AbortedError(fmt::format("group {} {} at that time", gid, why));
 }
 
 bool ChangesKeys(const raftpb::Entry& entry) {
@@ -51,6 +52,15 @@ bool HasSameClaims(const backuppb::GroupMark& one, const backuppb::GroupMark& ot
   });
 }
 
+bool HasSameLeader(const backuppb::GroupMark& from, const backuppb::GroupMark& to) {
+  return from.term() == to.term() && from.asked_log_time_ms() != 0 && to.asked_log_time_ms() != 0;
+}
+
+// A leader read its log time at some moment of its mark.
+int64_t LongerCallMs(const backuppb::Mark& before, const backuppb::Mark& after) {
+  return std::max(EndOf(before) - before.time_ms(), EndOf(after) - after.time_ms());
+}
+
 // A write is stamped before it is acknowledged, and a leader's stamps never decrease.
 absl::StatusOr<CutPlace> FindPlace(const backuppb::GroupMark& from, const backuppb::GroupMark& to,
                                    CutTime time, StoredLog& log) {
@@ -61,7 +71,7 @@ absl::StatusOr<CutPlace> FindPlace(const backuppb::GroupMark& from, const backup
     KDB_ASSIGN_OR_RETURN(const backuppb::Segment segment, log.Read(from.gid(), span));
     for (const raftpb::Entry& entry : segment.entries()) {
       if (entry.index() <= place.index || entry.index() > to.index()) continue;
-      if (!LeadsTo(entry, to)) return Uncertain(from.gid(), "had another log");
+      if (!LeadsTo(entry, to)) return Uncertain(from.gid(), "had a different log");
       const std::optional<int64_t> stamp = StampOf(entry);
       if (!stamp) continue;
       if (*stamp <= std::min(time.latest, time.earliest + time.tolerance)) {
@@ -79,7 +89,7 @@ absl::StatusOr<CutPlace> FindPlace(const backuppb::GroupMark& from, const backup
 
 absl::StatusOr<backuppb::GroupMark> MarkBetween(const backuppb::GroupMark& from,
                                                 const backuppb::GroupMark& to, uint64_t index) {
-  if (!HasSameClaims(from, to)) return Uncertain(from.gid(), "moved slots");
+  if (!HasSameClaims(from, to)) return Uncertain(from.gid(), "migrated slots");
   backuppb::GroupMark between;
   between.set_gid(from.gid());
   between.set_index(index);
@@ -104,8 +114,7 @@ absl::StatusOr<backuppb::GroupMark> CutGroup(const backuppb::GroupMark& from, in
   }
   if (WentBack(from, to)) return Uncertain(gid, "went back in time");
   if (from.index() == to.index()) return from;
-  if (from.term() != to.term() || from.asked_log_time_ms() == 0 || to.asked_log_time_ms() == 0)
-    return Uncertain(gid, "changed its leader");
+  if (!HasSameLeader(from, to)) return Uncertain(gid, "changed its leader");
   const int64_t by_from = from.asked_log_time_ms() + since_from_ms;
   const int64_t by_to = to.asked_log_time_ms() - until_to_ms;
   const CutTime time{std::min(by_from, by_to), std::max(by_from, by_to), kCutToleranceMs + took_ms};
@@ -127,7 +136,7 @@ absl::Status KeepRoundsWhole(const backuppb::Mark& before, const backuppb::Mark&
     if (group.stale() || to == nullptr || (!HasSlots(group) && !HasSlots(*to))) continue;
     const backuppb::GroupMark& from = *FindMark(before, group.gid());
     // A move could carry one half of a transaction across the cut.
-    if (!HasSameClaims(from, *to)) return Uncertain(group.gid(), "moved slots");
+    if (!HasSameClaims(from, *to)) return Uncertain(group.gid(), "migrated slots");
     KDB_RETURN_IF_ERROR(rounds.Read(from, *to, log));
     places[group.gid()].index = group.index();
   }
@@ -172,9 +181,7 @@ absl::StatusOr<backuppb::Mark> CutBetween(const backuppb::Mark& before, const ba
     if (HasSlots(to) && FindMark(before, to.gid()) == nullptr)
       return Uncertain(to.gid(), "got its first slots");
   }
-  // A leader read its log time at some moment of its mark.
-  const int64_t took_ms =
-      std::max(EndOf(before) - before.time_ms(), EndOf(after) - after.time_ms());
+  const int64_t took_ms = LongerCallMs(before, after);
   int64_t spread_ms = 0;
   for (const backuppb::GroupMark& from : before.groups()) {
     const backuppb::GroupMark* to = FindMark(after, from.gid());
@@ -195,9 +202,27 @@ absl::StatusOr<backuppb::Mark> CutBetween(const backuppb::Mark& before, const ba
   if (!HasSameLoanSteps(before, after))
     KDB_RETURN_IF_ERROR(KeepRoundsWhole(before, after, log, cut, &spread_ms));
   for (backuppb::GroupMark& group : *cut.mutable_groups()) DateAtCut(before, time_ms, group);
-  if (!SuppliersOf(cut).ok()) return absl::AbortedError("slots were moving then");
+  if (!SuppliersOf(cut).ok()) return absl::AbortedError("a slot migration was in progress");
   cut.set_ended_ms(time_ms + took_ms + spread_ms + 2);  // both log times are rounded
   return cut;
+}
+
+bool CanCutAnywhere(const backuppb::Mark& before, const backuppb::Mark& after) {
+  auto is_new = [&](const backuppb::GroupMark& to) {
+    return HasSlots(to) && FindMark(before, to.gid()) == nullptr;
+  };
+  auto is_steady = [&](const backuppb::GroupMark& from) {
+    const backuppb::GroupMark* to = FindMark(after, from.gid());
+    if (to == nullptr || !HasSlots(*to)) return !HasSlots(from);
+    if (!HasSameClaims(from, *to) || WentBack(from, *to)) return false;
+    if (from.stale() || to->stale() || from.index() == to->index()) return true;
+    const int64_t drift_ms =
+        (to->asked_log_time_ms() - after.time_ms()) - (from.asked_log_time_ms() - before.time_ms());
+    return HasSameLeader(from, *to) &&
+           std::abs(drift_ms) <= kCutToleranceMs + LongerCallMs(before, after);
+  };
+  return std::ranges::none_of(after.groups(), is_new) &&
+         std::ranges::all_of(before.groups(), is_steady);
 }
 
 }  // namespace kdb::backup

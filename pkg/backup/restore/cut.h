@@ -12,5 +12,7 @@ namespace kdb::backup {
 // `time_ms`, and `after` has not begun. ABORTED says why the place is not certain.
 absl::StatusOr<backuppb::Mark> CutBetween(const backuppb::Mark& before, const backuppb::Mark& after,
                                           int64_t time_ms, StoredLog& log);
+// Whether the two marks alone show that the place is certain for every time between them.
+bool CanCutAnywhere(const backuppb::Mark& before, const backuppb::Mark& after);
 
 }  // namespace kdb::backup

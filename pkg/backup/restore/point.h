@@ -78,8 +78,6 @@ class PointFinder {
                                       const absl::Status& missing);
 
   // --- point_old_marks.cc
-  // False for a mark of servers of release 0.3.0.
-  static bool IsDated(const backuppb::Mark& mark);
   absl::StatusOr<Point> AtOldMark(const Neighbours& around, int64_t time_ms, bool allow_stale);
   absl::Status FollowOldMarks(Point& point);
 

@@ -12,8 +12,6 @@
 namespace kdb::backup {
 namespace {
 
-// Without log times there is no cut between marks. A time then gets a mark that is at most so old.
-constexpr int64_t kOldMarkReachMs = 2000;
 // Two archives may write at once, and their marks are in no order if they are this close.
 constexpr int64_t kMarksOverlapMs = 200;
 // Log time may be a second off, and an entry takes time to commit. A member that hung made a mark
@@ -38,12 +36,6 @@ absl::StatusOr<bool> WasAt(StoredLog& log, const backuppb::GroupMark& mark, int6
 
 }  // namespace
 
-bool PointFinder::IsDated(const backuppb::Mark& mark) {
-  return std::ranges::all_of(mark.groups(), [](const backuppb::GroupMark& group) {
-    return group.stale() || HasFingerprint(group);
-  });
-}
-
 // A mark of servers of release 0.3.0 may be late or have a wrong time, so the log must confirm it.
 absl::StatusOr<Point> PointFinder::AtOldMark(const Neighbours& around, int64_t time_ms,
                                              bool allow_stale) {
@@ -64,14 +56,15 @@ absl::StatusOr<Point> PointFinder::AtOldMark(const Neighbours& around, int64_t t
   }
   if (point.mark.untimed() && !allow_stale) {
     return NameTimes(NotRestorable(time_ms,
-                                   "by the log, its mark is late or has the time of a wrong clock; "
-                                   "--allow-stale accepts it"),
+                                   "the log shows that the recovery point is late or has the time "
+                                   "of a wrong clock; --allow-stale accepts it"),
                      BackupUpTo(time_ms)->mark.time_ms(), BackupAfter(time_ms));
   }
   if (changed && age_ms > 0) {
-    point.warnings.push_back(fmt::format(
-        "release 0.3.0 archived only its marks: the state lacks the writes of the last {} ms",
-        age_ms));
+    point.warnings.push_back(
+        fmt::format("release 0.3.0 archived only its recovery points: the state lacks the writes "
+                    "of the last {} ms",
+                    age_ms));
   }
   return point;
 }
