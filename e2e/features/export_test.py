@@ -4,6 +4,7 @@ equal its source.
 
 import contextlib
 import json
+import re
 import subprocess
 
 from e2e.harness import run
@@ -88,6 +89,30 @@ def one_database(tool, client, to, first, keys):
     expect_keys("--db and --keep-existing", keys_of(client), wanted)
 
 
+def interrupted_imports(test, tool, client, to):
+    """--keep-existing never publishes a part of a collection, and its repetition leaves no temporary key."""
+    length = 300_000
+    items = b"\1\5app:l\x80" + length.to_bytes(4, "big") + b"\1x" * length
+    (test.work / "long.rdb").write_bytes(b"REDIS0010" + items + b"\xff" + bytes(8))
+    rights = "on >secret ~app:* +ping +select +dbsize +config|get +set +restore"
+    run_all(client, [("FLUSHALL",), ("SELECT", 0), ("ACL", "SETUSER", "loader", *rights.split())])
+    load = ("import", "long.rdb", *to, "--keep-existing", "--user", "loader", "--password", "secret")
+    missing = re.findall(r"\+\w+", tool.refused("+renamenx", *load))
+    expect("the keys after a refusal", client.run("KEYS", "*"), [])
+    run_all(client, [("ACL", "SETUSER", "loader", *missing)])
+
+    process = tool.start(*load)
+    wait_for("a first part", lambda: process.poll() is not None or client.run("DBSIZE") == b":2", 60, step=0.002)
+    process.kill()
+    process.communicate()
+    found = client.run("LLEN", "app:l")
+    expect(f"the length {found!r} after a kill", found in (b":0", b":%d" % length), True)
+    output = tool.run(*load, "--keep-free", 5, "--max-pause", "1m30s")
+    expect("the ignored flags", re.findall(r"a file import ignores (--[\w-]+)", output), ["--keep-free", "--max-pause"])
+    expect("the list", client.pipeline([("LLEN", "app:l"), ("TTL", "app:l")]), [b":%d" % length, b":-1"])
+    expect("the keys after the repetition", client.run("KEYS", "*"), [b"app:l"])
+
+
 def largest_elements(tool, client, to):
     """No payload of RESTORE holds these. Neither FLUSHALL nor the import minds a library of Valkey."""
     large = b"x" * (16 << 20)
@@ -132,6 +157,9 @@ def refusals(test, tool):
     for flag in ("--at", "--backup", "--match", "--db"):  # pgbackrest#919 took the newest backup for a time that it could not read
         process = tool.start("export", "all.rdb", flag, "")
         expect(f"an empty {flag}", ("the value is empty" in process.communicate()[0], process.returncode != 0), (True, True))
+    for words, nearest in ((["exprot"], "export"), (["export", "all.rdb", "--macth", "k"], "--match")):
+        output = tool.start(*words).communicate()[0]
+        expect(output, bool(re.search(f"did you mean .?{nearest}", output)), True)
     for piece in tool.objects("pieces"):
         content = piece.read_bytes()
         piece.write_bytes(bytes([content[0] ^ 1]) + content[1:])
@@ -182,6 +210,10 @@ def export(test):
         expect_keys("after the import", keys_of(source), keys)
         expect("the imported functions", libraries(source), functions)
         one_database(tool, source, to, first, keys)
+        source.check("FLUSHALL", OK)
+        tool.run("import", "all.rdb", *to, "--keep-existing")
+        expect_keys("all types with --keep-existing", keys_of(source), keys)
+        interrupted_imports(test, tool, source, to)
         largest_elements(tool, source, to)
         beyond_the_settings(test, tool, to)
         bad_days(test, tool, first)

@@ -53,7 +53,7 @@ def standby_region(test):
     replicate(source, standby, {path for folder in ("backups", "marks", "users") for path in source.objects(folder)} | arrived)
     listed = standby.run("list")
     expect(listed, "is incomplete" in listed, True)
-    newest = re.search(r"restorable:\n  \S+ to (\S+)\n", listed)[1]
+    newest = re.search(r"restorable:\n(?:  (?:\S+ to )?(\S+)\n)+", listed)[1]
     standby.refused("is missing", "verify")
 
     with EmptyServers(test, "region", (1, 1)) as target:
@@ -64,6 +64,8 @@ def standby_region(test):
 
     replicate(source, standby, late)
     expect("the list once all objects are there", standby.run("list"), source.run("list"))
+    expect("the times of the last day", standby.run("list", "--since", "1d"), source.run("list"))
+    standby.finish(standby.start("list", "--since", "1s"), 0, "--since hides older times")
     standby.run("verify", "--deep")
 
 
