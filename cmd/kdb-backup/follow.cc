@@ -50,7 +50,7 @@ absl::StatusOr<follow::Options> FollowOptionsOf(const ImportFlags& target,
   const absl::StatusOr<uint64_t> spool = ParseSize(flags.max_spool);
   if (!spool.ok())
     return absl::InvalidArgumentError("--max-spool: " + follow::MessageOf(spool.status()));
-  if (*spool < (64 << 10)) return absl::InvalidArgumentError("--max-spool is at least 64KiB");
+  if (*spool < (64 << 10)) return absl::InvalidArgumentError("--max-spool must be at least 64KiB");
   options.max_spool_bytes = *spool;
   options.max_pause = std::chrono::seconds(flags.max_pause_seconds);
   options.run_id = SystemSeed();

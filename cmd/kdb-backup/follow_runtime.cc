@@ -16,6 +16,7 @@
 
 #include "absl/strings/ascii.h"
 #include "cmd/kdb-backup/print.h"
+#include "pkg/backup/restore/replay.h"
 #include "pkg/base/mutex.h"
 #include "pkg/base/random.h"
 #include "pkg/base/status.h"
@@ -81,7 +82,7 @@ class WordInput {
     // A Job's pod can get its step before it starts, so the first content counts too.
     if (absl::AsciiStrToLower(ReadControl()) != "switch") return;
     Print(stdout,
-          "warning: the --control file already says switch; empty it, or the switch begins when "
+          "warning: the --control file already says switch; empty it, or the cutover begins when "
           "the target has caught up\n");
   }
 
@@ -190,12 +191,7 @@ class ProcessRuntime final : public Runtime {
 
   absl::Status CheckRoom(uint64_t bytes) override {
     if (flags_.keep_free == 0) return absl::OkStatus();
-    KDB_ASSIGN_OR_RETURN(const FileSystem::Space space, file_system_->DiskSpace(flags_.scratch));
-    const uint64_t kept = space.total_bytes / 100 * flags_.keep_free;
-    if (kept + bytes <= space.available_bytes) return absl::OkStatus();
-    return absl::ResourceExhaustedError(fmt::format(
-        "{} has {} MiB free and must keep {} MiB (--keep-free; on Kubernetes, set scratch.size)",
-        flags_.scratch, space.available_bytes >> 20, kept >> 20));
+    return backup::CheckScratchRoom(bytes, *file_system_, flags_.scratch, flags_.keep_free);
   }
 
   void Say(const std::string& line) override { Print(stdout, "{}\n", line); }

@@ -41,7 +41,8 @@ absl::StatusOr<std::unique_ptr<backup::Repository>> Invocation::OpenRepository()
   KDB_ASSIGN_OR_RETURN(const std::vector<std::string> clusters, backup::ListClusters(*store));
   if (clusters.empty()) {
     return absl::NotFoundError(
-        "the store has no backups; --store names the place above the clusters' folders");
+        "the store has no backups; check that create or archive has run, and that --store names "
+        "the folder that contains the clusters' folders");
   }
   std::string id = absl::AsciiStrToLower(std::string(Trim(flags_.cluster)));
   if (id.empty() && clusters.size() == 1) id = clusters[0];
@@ -75,7 +76,7 @@ absl::StatusOr<std::unique_ptr<backup::RpcServers>> Invocation::Connect() {
 absl::Status Invocation::CheckCluster(const std::string& id) {
   if (!flags_.cluster.empty() && absl::AsciiStrToLower(std::string(Trim(flags_.cluster))) != id) {
     return absl::FailedPreconditionError(
-        fmt::format("the servers belong to cluster {}, not to that of --cluster", id));
+        fmt::format("the servers belong to cluster {}, but --cluster names another cluster", id));
   }
   Note("cluster", id);
   return absl::OkStatus();

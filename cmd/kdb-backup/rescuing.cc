@@ -169,20 +169,22 @@ absl::Status PrintRescueAsJson(const catalog::Rescue& rescue, const rescue::Find
 void PrintRescue(const catalog::Rescue& rescue, const rescue::Findings& findings, bool has_store) {
   const std::string text = rescue::FormatRescue(rescue) + rescue::FormatFindings(findings);
   if (rescue.ended_ms() != 0) {
-    return Print(stdout, "The rescue ended at {}.\n{}", rescue::FormatTime(rescue.ended_ms()),
-                 text);
+    return Print(stdout, "Quorum-loss recovery ended at {}.\n{}",
+                 rescue::FormatTime(rescue.ended_ms()), text);
   }
   Print(stdout, "{}\n{}",
-        rescue.index() == 0
+        rescue.index() == 0 || rescue.left().empty()
             ? "The plan:"
-            : fmt::format("This rescue has begun; {} planned slots are left. The plan:",
+            : fmt::format("Quorum-loss recovery has begun; {} planned slots are left. The plan:",
                           rescue.left_size()),
         text);
-  if (!has_store) Print(stdout, "A backup store may have a newer copy: --store considers it.\n");
+  if (!has_store)
+    Print(stdout, "A backup store may have a newer copy: pass --store to include the store.\n");
   const bool needs_target = std::ranges::count(rescue.groups(), 0, &catalog::LostGroup::to) > 0;
   Print(stdout,
-        "The report may give an earlier time for slots that were moving or lent.\n"
-        "Nothing was changed. To abandon the lost groups for good, add {}{}--accept-data-loss.\n",
+        "The report may give an earlier time for slots that were migrating or locked.\n"
+        "Nothing was changed. To {}, add {}{}--accept-data-loss.\n",
+        rescue.index() == 0 ? "abandon the lost groups for good" : "continue the recovery",
         needs_target ? "--to ID=HOST:PORT,... and " : "", ConsentTo(rescue));
 }
 

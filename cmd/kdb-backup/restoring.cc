@@ -32,7 +32,7 @@ absl::Status ParseShape(const BackupFlags& flags, backup::RestoreOptions& option
     if (equals == std::string::npos || !absl::SimpleAtoi(group.substr(0, equals), &gid) ||
         gid == 0 || options.groups.contains(gid)) {
       return absl::InvalidArgumentError(
-          "each --group is ID=HOST:PORT,HOST:PORT,... with an ID of its own, from 1 on");
+          "each --group is ID=HOST:PORT,HOST:PORT,... with a unique ID of 1 or more");
     }
     KDB_ASSIGN_OR_RETURN(options.groups[gid], ParseServers("--group", group.substr(equals + 1)));
     for (const std::string& server : options.groups[gid]) {
@@ -133,7 +133,7 @@ absl::StatusOr<uint64_t> WriteRdb(Invocation& run, backup::Repository& repositor
   }
   if (rdb.held_keys() > 0) {
     run.logger()->warn(
-        "expiry was held at that moment: {} keys in the file are due, or have fields that are. A "
+        "expiry was paused at that moment: {} keys in the file are due, or have fields that are. A "
         "server that loads the file drops what is due; kdb-backup restore keeps it",
         rdb.held_keys());
   }

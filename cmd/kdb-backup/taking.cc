@@ -116,9 +116,9 @@ class ArchiveThreads {
     absl::Status uploaded = archiver_.HasWaitingMarks() ? archiver_.Upload() : absl::OkStatus();
     if (uploaded.ok() && needs_store) uploaded = FollowLastWrites(deadline);
     if (marked_until_ < writes_end_) {
-      run_.logger()->warn(
-          "the archive stops, but may lack the last writes: {}",
-          archiver_.saw_all_groups() ? "clients still wrote" : "its last mark lacks a group");
+      run_.logger()->warn("the archiver stops, but the archive may lack the last writes: {}",
+                          archiver_.saw_all_groups() ? "clients still wrote"
+                                                     : "the last recovery point lacks a group");
     }
     repository_.Cancel();
     patient_.Cancel();
@@ -147,7 +147,7 @@ class ArchiveThreads {
   }
   void MarkStep() {
     const Clock::Duration began = run_.clock().Monotonic();
-    Complain("take a mark", archiver_.TakeMark(), marks_quiet_until_);
+    Complain("record a recovery point", archiver_.TakeMark(), marks_quiet_until_);
     if (archiver_.saw_all_groups()) marked_until_ = began;
     if (archiver_.saw_writes()) writes_end_ = run_.clock().Monotonic() + kQuietAfterWrite;
   }
@@ -263,7 +263,8 @@ absl::Status CreateVerb(Invocation& run) {
   if (const auto inventory = backup::ReadInventory(repository); inventory.ok()) {
     run.NoteWindow(*inventory);
   } else {
-    run.logger()->warn("the report has no window: {}", std::string(inventory.status().message()));
+    run.logger()->warn("the report lacks the restorable times: {}",
+                       std::string(inventory.status().message()));
   }
   return absl::OkStatus();
 }
@@ -273,7 +274,7 @@ absl::Status ArchiveVerb(Invocation& run) {
   KDB_ASSIGN_OR_RETURN(const auto retention, RetentionOf(run.flags()));
   KDB_ASSIGN_OR_RETURN(const seconds interval, backup::ParseDuration(run.flags().interval));
   if (interval < seconds(1) || interval > seconds(120))
-    return absl::InvalidArgumentError("--interval is 1s to 2m");
+    return absl::InvalidArgumentError("--interval must be from 1s to 2m");
   KDB_ASSIGN_OR_RETURN(store::Store * store, run.OpenStore(/*writes=*/true, /*patient=*/false));
   KDB_ASSIGN_OR_RETURN(store::Store * patient_store, run.OpenStore(/*writes=*/true));
   std::unique_ptr<obs::AdminHttp> http;

@@ -46,7 +46,7 @@ def rescues(test):
             filling.process.send_signal(signal.SIGCONT)
             wait_for("the rescue to give up", lambda: filling.process.poll() is not None, 60)
             said = filling.log.read_text()
-            expect(f"the cause in {said}", f"cannot fill group {target}: it has no leader" in said, True)
+            expect(f"the cause in {said}", f"cannot fill group {target}: the group has no leader" in said, True)
 
             start(cluster.groups[target])
             printed = cluster.ctl(*args)

@@ -101,7 +101,7 @@ def refusals(test):
             ledger.await_writes()
             *lost, survivor = cluster.leader_first(gid)
             kill(lost[:1])
-            cluster.refused("It needs no rescue", *rescue_args(cluster, [gid], target), ACCEPT)
+            cluster.refused("needs no quorum-loss recovery", *rescue_args(cluster, [gid], target), ACCEPT)
             kill(lost)
             await_no_leader(cluster, gid)
             before = cluster.ask("status")["catalog_version"]

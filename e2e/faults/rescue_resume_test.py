@@ -25,7 +25,7 @@ def come_back_before(cluster, gid, target):
         cluster.ctl(*rescue_args(cluster, [gid], target))
         start(lost)
         cluster.leader_first(gid)
-        cluster.refused("It needs no rescue", *rescue_args(cluster, [gid], target), ACCEPT)
+        cluster.refused("needs no quorum-loss recovery", *rescue_args(cluster, [gid], target), ACCEPT)
         ledger.await_writes()
     ledger.check({}, 0)
 

@@ -113,7 +113,7 @@ def difference(stage):
     source = stage.source()
     source.repeat(3000, "'set', 'key:' .. n, n")
     tool = stage.caught_up(source)
-    stage.compare(source, 0, "3000 on the target", "16 keys hold the offsets", flags=("--sample", 10))
+    stage.compare(source, 0, "3000 on the target", "16 keys store the offsets", flags=("--sample", 10))
     stage.ours.do("SET key:77 other")
     tool.enter("switch")
     expect("an invitation to move", MAY_MOVE in tool.ends(DIFFERENT, '"key:77"'), False)
@@ -146,7 +146,7 @@ def lost_hold(stage):
     stage.caught_up(source).kill()
     stage.ours.do("PEXPIRE session 1; HPEXPIRE cart 1 FIELDS 1 a; CONFIG SET expiry-hold 0")
     source.do("PERSIST session; HPERSIST cart FIELDS 1 a")
-    stage.follow(source, "--switch").ends(NEEDS_RESTART, "hold", "--restart")
+    stage.follow(source, "--switch").ends(NEEDS_RESTART, "expiry pause", "--restart")
     stage.compare(source, 1, 'missing: database 0, key "session"', 'value: database 0, key "cart"', flags=("--wait", 0))
 
 

@@ -34,24 +34,24 @@ std::string Wrap(const google::protobuf::MessageLite& message) {
 
 absl::Status Unwrap(std::string_view bytes, google::protobuf::MessageLite* message) {
   if (bytes.size() < kEnvelopeHead || !bytes.starts_with(kEnvelopeMagic)) {
-    return absl::DataLossError("it is damaged, or not an object of kdb-backup");
+    return absl::DataLossError("the object is damaged, or not an object of kdb-backup");
   }
   if (const char version = bytes[kEnvelopeMagic.size()]; version != kEnvelopeVersion) {
-    return absl::UnimplementedError(
-        fmt::format("it has format version {}: use a newer kdb-backup, or it is damaged",
-                    static_cast<uint8_t>(version)));
+    return absl::UnimplementedError(fmt::format(
+        "the object has format version {}: use a newer kdb-backup, or the object is damaged",
+        static_cast<uint8_t>(version)));
   }
   bytes.remove_prefix(kEnvelopeHead);
   // The values for "unknown" and for an error are above the limit, too.
   const uint64_t size = ZSTD_getFrameContentSize(bytes.data(), bytes.size());
-  if (size > kMaxObjectBytes) return absl::DataLossError("it is damaged: bad size");
+  if (size > kMaxObjectBytes) return absl::DataLossError("the object is damaged: bad size");
   std::string plain(size, '\0');
   const size_t got = ZSTD_decompress(plain.data(), plain.size(), bytes.data(), bytes.size());
   if (ZSTD_isError(got) != 0) {
-    return absl::DataLossError(fmt::format("it is damaged: {}", ZSTD_getErrorName(got)));
+    return absl::DataLossError(fmt::format("the object is damaged: {}", ZSTD_getErrorName(got)));
   }
   if (got == size && message->ParseFromString(plain)) return absl::OkStatus();
-  return absl::DataLossError("it is damaged: bad content");
+  return absl::DataLossError("the object is damaged: bad content");
 }
 
 }  // namespace kdb::backup

@@ -385,7 +385,7 @@ std::string ArchiveFixture::BackUpIfNeeded() {
 
 int64_t ArchiveFixture::Begin() {
   Pass(1);
-  EXPECT_EQ(BackUpIfNeeded(), "the archive needs one to start from");
+  EXPECT_EQ(BackUpIfNeeded(), "the archive needs a backup to start from");
   return clock_.WallMillis();
 }
 

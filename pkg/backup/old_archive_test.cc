@@ -74,7 +74,7 @@ TEST_F(OldArchiveTest, RefusesAnotherHashUnlessThatIsAllowed) {
   Write(1, "v");
   LogVerdict(1, /*error=*/1);
   OldSecond();
-  EXPECT_THAT(Refusal(), AllOf(HasSubstr("another hash"), HasSubstr("The nearest time")));
+  EXPECT_THAT(Refusal(), AllOf(HasSubstr("a different hash"), HasSubstr("The nearest time")));
   replay_.allow_mismatch = true;
   EXPECT_TRUE(Gives({}, cluster_.Served()));
 }
@@ -164,7 +164,7 @@ TEST_F(OldArchiveTest, ANewArchiveGoesOnAcrossTheUpgrade) {
   log_.str("");
   EXPECT_TRUE(Gives({}, cluster_.Served()));
   EXPECT_EQ(log_.str(), "");
-  EXPECT_EQ(BackUpIfNeeded(), "the last one is from before the upgrade");
+  EXPECT_EQ(BackUpIfNeeded(), "the last backup is from before the upgrade");
   EXPECT_EQ(BackUpIfNeeded(), "");
   Pass(1);
   EXPECT_EQ(metrics_.gaps.Value(), 0);

@@ -132,7 +132,7 @@ TEST_F(RoundsTest, ASecondWhoseHoldFailsHasNoMark) {
                                : absl::OkStatus();
   };
   for (int i = 0; i < 4; ++i) EXPECT_TRUE(MarkAfter(1000).ok());
-  EXPECT_THAT(std::string(MarkAfter(1000).message()), HasSubstr("cannot hold the writes"));
+  EXPECT_THAT(std::string(MarkAfter(1000).message()), HasSubstr("cannot pause the writes"));
   EXPECT_TRUE(archiver_->missed_mark());
   EXPECT_EQ(metrics_.missed_marks.Value(), 5);
   EXPECT_EQ(Windows().back().to_ms, marked_ms);

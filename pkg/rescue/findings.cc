@@ -21,9 +21,10 @@ std::string FormatHalf(const HalfTransaction& half) {
   if (half.keys.size() > keys.size()) {
     keys.push_back(fmt::format("{} more", half.keys.size() - keys.size()));
   }
-  return fmt::format("  done in group {}, lost in group {}: {}{}\n", half.done_in, half.missing_in,
-                     keys.empty() ? "it names no keys" : fmt::format("{}", fmt::join(keys, ", ")),
-                     half.all_keys ? "" : "; its keys in the lost group are not known");
+  return fmt::format(
+      "  done in group {}, lost in group {}: {}{}\n", half.done_in, half.missing_in,
+      keys.empty() ? "the transaction names no keys" : fmt::format("{}", fmt::join(keys, ", ")),
+      half.all_keys ? "" : "; its keys in the lost group are not known");
 }
 
 }  // namespace
@@ -35,7 +36,7 @@ std::string Describe(const std::string& member, const Damage& damage) {
     losses.push_back(fmt::format("slots {} cannot be read", shard::FormatSlots(damage.slots)));
   }
   if (damage.cut_short) losses.emplace_back("the end of its log cannot be applied");
-  for (const std::string& records : damage.lacks) losses.push_back("it has lost " + records);
+  for (const std::string& records : damage.lacks) losses.push_back("the copy has lost " + records);
   return fmt::format("{} is damaged: {}", member, fmt::join(losses, "; "));
 }
 
@@ -53,14 +54,14 @@ std::string FormatFindings(const Findings& findings) {
   }
   auto has_slots = [](const auto& member) { return !member.second.slots.empty(); };
   if (std::ranges::any_of(findings.damaged, has_slots)) {
-    text += "A transaction on a damaged slot and on others may be there only in part.\n";
+    text += "A transaction on a damaged slot and on others may be only partly applied.\n";
   }
   if (findings.half_transactions.empty() && findings.more_half_transactions) {
-    text += "The search for transactions that are there only in part was not complete.\n";
+    text += "The search for partly applied transactions was incomplete.\n";
   }
   if (findings.half_transactions.empty()) return text;
   text +=
-      "These transactions may be there only in part. Others may be missing from this list, which "
+      "These transactions may be only partly applied. Others may be missing from this list, which "
       "comes from the logs of the other groups:\n";
   for (const HalfTransaction& half : findings.half_transactions) text += FormatHalf(half);
   if (findings.more_half_transactions) text += "  and more\n";

@@ -17,14 +17,14 @@ TEST(FindingsTest, DamageNamesItsSlotsAndWhoHasThem) {
   EXPECT_THAT(
       FormatFindings(findings),
       HasSubstr("member 3 is damaged: slots 5-6,9 cannot be read; the end of its log cannot "
-                "be applied; it has lost its functions\n"
+                "be applied; the copy has lost its functions\n"
                 "slots 5-6 come from member 1 instead\n"));
 }
 
 TEST(FindingsTest, ASearchThatFailedDoesNotLookLikeAnEmptyOne) {
   Findings findings;
   findings.more_half_transactions = true;
-  EXPECT_THAT(FormatFindings(findings), HasSubstr("was not complete"));
+  EXPECT_THAT(FormatFindings(findings), HasSubstr("was incomplete"));
 }
 
 TEST(FindingsTest, KeysStayOnOneLine) {

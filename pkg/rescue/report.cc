@@ -61,17 +61,16 @@ std::string FormatLoss(const catalog::Rescue& rescue) {
           : fmt::format("Writes to the lost groups that were acknowledged after {} may be lost.\n",
                         FormatTime(time_ms));
   text +=
-      "A transaction or script across groups from that time on may be there only in part, also in "
+      "A cross-shard transaction or script from that time on may be only partly applied, also in "
       "other groups.\n";
   if (rescue.completed_loans() + rescue.undecided_loans() > 0) {
     text += fmt::format(
-        "Of those that were open, {} parts were completed, and {} had no decision and were left "
-        "out.\n",
+        "{} parts of open transactions were completed, and {} had no decision and were left out.\n",
         rescue.completed_loans(), rescue.undecided_loans());
   }
   return text +
-         "Writes that were never acknowledged may be there. Expect repeated jobs and counter "
-         "values, and locks that are held twice.\n";
+         "Writes that were never acknowledged may have been applied. Expect repeated jobs and "
+         "counter values, and locks that are held twice.\n";
 }
 
 }  // namespace

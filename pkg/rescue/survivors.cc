@@ -47,8 +47,8 @@ absl::Status CheckCannotElect(uint64_t gid, std::span<const Answer> survivors) {
   }
   const bool led = std::ranges::any_of(survivors, [](const Answer& a) { return a.state.leads(); });
   return absl::FailedPreconditionError(fmt::format(
-      "group {} {}: members {} answer with their own data, and are a majority. It needs no rescue; "
-      "replace a lost member with kdbctl member replace",
+      "group {} {}: members {} answer with their own data, and are a majority. The group needs no "
+      "quorum-loss recovery; replace a lost member with kdbctl member replace",
       gid, led ? "has a leader" : "could elect a leader", fmt::join(present, ",")));
 }
 

@@ -79,7 +79,7 @@ class RescueCheck {
     const catalog::Group* group = GroupOf(now(), gid);
     if (group == nullptr && shard::IsAbandoned(now(), gid)) {
       return absl::FailedPreconditionError(
-          fmt::format("group {} was rescued before: leave it out", gid));
+          fmt::format("group {} was already recovered from quorum loss: leave the group out", gid));
     }
     if (group == nullptr) {
       std::vector<uint64_t> known;
@@ -283,14 +283,15 @@ class RescueCheck {
     }
     if (needy.empty() && !fresh.empty()) {
       return absl::FailedPreconditionError(
-          fmt::format("this rescue has begun with group {} as its target: leave --to out",
+          fmt::format("this recovery began with group {} as its target: leave --to out",
                       plan().groups(0).to()));
     }
     const std::vector<uint64_t>& targets = fresh.empty() ? all : fresh;
     if (needy.empty() || targets.empty()) return absl::OkStatus();
     if (targets.size() != 1 && targets.size() != needy.size()) {
       return absl::InvalidArgumentError(fmt::format(
-          "give one --to for all, or one for each of the {} groups that need one", needy.size()));
+          "give one --to for all lost groups, or one for each of the {} groups that need one",
+          needy.size()));
     }
     for (size_t i = 0; i < needy.size(); ++i) needy[i]->set_to(targets[i % targets.size()]);
     return absl::OkStatus();
@@ -307,7 +308,7 @@ class RescueCheck {
     const backuppb::GroupMark* mark = FindMark(live, gid);
     if (mark != nullptr && HasSlots(*mark)) {
       return absl::FailedPreconditionError(
-          fmt::format("group {} has data: a rescue needs a new, empty group", gid));
+          fmt::format("group {} has data: quorum-loss recovery needs a new, empty group", gid));
     }
     const catalog::Group* group = GroupOf(now(), gid);
     if (group == nullptr && servers.empty()) {

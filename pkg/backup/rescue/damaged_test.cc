@@ -347,7 +347,7 @@ TEST_F(DamagedCopyTest, ADirectoryMustBeOfALostMemberThatDoesNotRun) {
   StopFirstMember();
   Lose(2, /*all=*/true);
   options_.directories = {"/stopped/log"};
-  EXPECT_THAT(Refused(), HasSubstr("/stopped/log is no data directory"));
+  EXPECT_THAT(Refused(), HasSubstr("/stopped/log is not a member's data directory"));
   options_.directories = {"/stopped"};
   ASSERT_TRUE(WriteFileDurably(scratch_, "/stopped/LOCK", "").ok());
   const auto lock = scratch_.Lock("/stopped/LOCK").value();

@@ -41,7 +41,8 @@ TEST_P(LostInMoveTest, TheTargetIsLost) {
   Lose(2);
   if (GetParam() == 1) {
     // The source still holds the slot, and the rescue waits until it has ended the move.
-    EXPECT_THAT(std::string(Rescue(2).status().message()), ::testing::HasSubstr("end the moves"));
+    EXPECT_THAT(std::string(Rescue(2).status().message()),
+                ::testing::HasSubstr("end the migration"));
     cluster_.catalog.clear_moves();
   }
   const catalog::Rescue report = Rescue(2).value();

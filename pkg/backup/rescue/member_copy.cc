@@ -129,7 +129,7 @@ class MemberFetch {
     const absl::Status applied = ApplyAndDate(*damaged, last, /*one_by_one=*/true);
     if (!absl::IsDataLoss(applied)) KDB_RETURN_IF_ERROR(applied);
     KDB_ASSIGN_OR_RETURN(system, storage::ReadSystemRecord(*damaged));
-    if (system.applied_index == 0) return absl::DataLossError("it has no state");
+    if (system.applied_index == 0) return absl::DataLossError("the member has no state");
     KDB_RETURN_IF_ERROR(OpenEmpty());
     KDB_RETURN_IF_ERROR(CheckScratchRoom(damaged->ApproximateBytes(), options_));
     KDB_ASSIGN_OR_RETURN(result_.damage, CopyWholeSlots(*damaged, result_.group->engine()));

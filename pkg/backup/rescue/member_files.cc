@@ -117,7 +117,8 @@ absl::StatusOr<bool> MemberFiles::DownloadFile(int number, const std::string& pa
   for (; part.offset() < file.bytes(); part.set_offset(part.offset() + part.bytes())) {
     part.set_bytes(static_cast<uint32_t>(std::min(kMemberPartBytes, file.bytes() - part.offset())));
     KDB_ASSIGN_OR_RETURN(const std::string content, ReadPart(part));
-    if (content.size() != part.bytes()) return absl::InternalError("it sent a short part");
+    if (content.size() != part.bytes())
+      return absl::InternalError("the member sent an incomplete part of a file");
     crc = ExtendCrc32c(crc, content);
     KDB_RETURN_IF_ERROR(out->WriteAt(part.offset(), content));
     parts_.replay.progress(activity, done_bytes_ += part.bytes(), total_bytes_);
@@ -142,7 +143,7 @@ absl::StatusOr<rescuepb::ServerState> InspectDirectory(FileSystem& fs, const std
   // LoadIdentity would give an empty directory an identity.
   for (const char* file : {"/identity", "/birth"}) {
     KDB_ASSIGN_OR_RETURN(const bool exists, fs.Exists(dir + file));
-    if (!exists) return absl::FailedPreconditionError(dir + " is no data directory of a member");
+    if (!exists) return absl::FailedPreconditionError(dir + " is not a member's data directory");
   }
   KDB_RETURN_IF_ERROR(LockStopped(fs, dir).status());
   Random unused(0);

@@ -80,7 +80,7 @@ absl::StatusOr<OpenLoans::Outcome> OpenLoans::Ask(const wire::LoanId& id, uint64
     KDB_RETURN_IF_ERROR(parts_.servers.Pause(kVerdictPause));
   }
   return absl::UnavailableError(
-      fmt::format("group {} has no verdict on a command across groups yet", id.home));
+      fmt::format("group {} has not yet decided a cross-shard transaction", id.home));
 }
 
 absl::StatusOr<bool> OpenLoans::Return(uint64_t lender, const wire::LoanId& id,

@@ -40,7 +40,7 @@ std::string LaggingProxies(const rescuepb::SurveyReply& meta, uint64_t version) 
     hosts.push_back(proxy.host().empty() ? "an older release" : absl::CHexEscape(proxy.host()));
   }
   if (hosts.empty()) return "";
-  return fmt::format("proxies to learn of the rescue, or to stop: {}", fmt::join(hosts, ", "));
+  return fmt::format("proxies to learn of the recovery, or to stop: {}", fmt::join(hosts, ", "));
 }
 
 bool HasSameCopies(const catalog::Rescue& rescue, const catalog::Rescue& other) {
@@ -98,7 +98,7 @@ absl::StatusOr<uint64_t> RescuePass::Record(catalog::RescueStep step) {
   const bool same = now.abandoned_at() == abandoned_at_ &&
                     (step.has_choose() || HasSameCopies(catalog_.rescue(), now));
   if (reply.version() == 0 || (!same && !step.has_finish())) {
-    return absl::AbortedError("another run has changed the rescue");
+    return absl::AbortedError("another run has changed the recovery");
   }
   catalog_ = std::move(*reply.mutable_catalog());
   return reply.version();
@@ -188,8 +188,9 @@ absl::Status RescuePass::StopImports() {
     if (!is_open(move) || target == nullptr) continue;
     KDB_ASSIGN_OR_RETURN(const std::vector<shard::Slot> slots, SlotsToStop(move, *target));
     if (const absl::Status stopped = StopImport(move.to(), slots); !stopped.ok()) {
-      return WithContext(fmt::format("cannot end move {} in group {}", move.index(), move.to()),
-                         stopped);
+      return WithContext(
+          fmt::format("cannot end slot migration {} in group {}", move.index(), move.to()),
+          stopped);
     }
   }
   return absl::OkStatus();
@@ -252,7 +253,7 @@ absl::StatusOr<Supply> RescuePass::FindSuppliers(const backuppb::Mark& live) {
 absl::Status RescuePass::Prepare(const backuppb::Mark& live, const Supply& supply,
                                  catalog::RescuedSlots& part) {
   if (part.to() == 0 || shard::IsAbandoned(catalog_, part.to())) {
-    return absl::FailedPreconditionError("the rescue has no new group yet: name one with --to");
+    return absl::FailedPreconditionError("the recovery has no new group yet: name one with --to");
   }
   KDB_ASSIGN_OR_RETURN(Sources::State * state, parts_.sources.Of(part, supply, catalog_, live));
   KDB_RETURN_IF_ERROR(parts_.loans.SettleCopy(catalog_, part.from(), *state));
@@ -264,7 +265,7 @@ absl::Status RescuePass::Prepare(const backuppb::Mark& live, const Supply& suppl
   KDB_ASSIGN_OR_RETURN(const exec::ExpiryHold hold, exec::ReadHold(state->group->engine()));
   if (hold.Holds(parts_.rescue.clock.WallMillis())) {
     logger()->warn(
-        "group {} will hold expiry until {}, as the copy does. If the import is over, send CONFIG "
+        "group {} will pause expiry until {}, as the copy does. If the import is over, send CONFIG "
         "SET expiry-hold 0",
         part.to(), rescue::FormatTime(hold.end_ms));
   }
@@ -288,7 +289,7 @@ absl::Status RescuePass::NoteHalfTransactions(const backuppb::Mark& live, const 
     if (IsFinal(searched)) return searched;
     if (searched.ok()) continue;
     parts_.rescue.findings->more_half_transactions = true;
-    logger()->warn("cannot search the log of group {} for half transactions: {}", group.gid(),
+    logger()->warn("cannot search the log of group {} for partial transactions: {}", group.gid(),
                    std::string(searched.message()));
   }
   return absl::OkStatus();
@@ -302,7 +303,8 @@ absl::Status RescuePass::AwaitProxies() {
     KDB_ASSIGN_OR_RETURN(const rescuepb::SurveyReply meta, parts_.rescue.cluster.Survey());
     const std::string lagging = LaggingProxies(meta, abandoned_at_);
     if (lagging.empty()) return absl::OkStatus();
-    if (clock.Monotonic() > deadline) return absl::UnavailableError("it waits for " + lagging);
+    if (clock.Monotonic() > deadline)
+      return absl::UnavailableError("the recovery waits for " + lagging);
     if (std::exchange(told, lagging) != lagging) logger()->info("waiting for {}", lagging);
     KDB_RETURN_IF_ERROR(parts_.rescue.servers.Pause(kProxyPause));
   }
@@ -347,14 +349,14 @@ absl::Status RescuePass::CheckTargetLeads(uint64_t gid) {
   if (!absl::IsUnavailable(led)) return led;
   lost_target_ = true;
   return absl::FailedPreconditionError(
-      "it has no leader. Bring its servers back, or name it among the lost groups and give a new "
-      "--to");
+      "the group has no leader. Bring its servers back, or name the group among the lost groups "
+      "and give a new --to");
 }
 
 absl::Status RescuePass::Finish() {
   if (const size_t open = shard::DisputedSlots(catalog_).count(); open > 0) {
     return absl::UnavailableError(
-        fmt::format("it waits for live groups to end the moves of {} slots", open));
+        fmt::format("the recovery waits for live groups to end the migration of {} slots", open));
   }
   catalog::RescueStep step;
   step.mutable_finish()->set_ended_ms(parts_.rescue.clock.WallMillis());

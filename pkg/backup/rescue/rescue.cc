@@ -32,9 +32,9 @@ class Rescuer {
       KDB_RETURN_IF_ERROR(begun);
       absl::StatusOr<catalog::Rescue> report = RunPasses(checked->plan);
       if (report.ok()) return report;
-      return WithEnding(report.status(), "the same command resumes the rescue");
+      return WithEnding(report.status(), "the same command resumes the recovery");
     }
-    return absl::AbortedError("other runs keep changing the rescue");
+    return absl::AbortedError("other runs keep changing the recovery");
   }
 
  private:
@@ -85,7 +85,8 @@ class Rescuer {
       *step.mutable_abandon()->add_groups() = std::move(lost);
     }
     KDB_ASSIGN_OR_RETURN(const rescuepb::StepReply reply, parts_.cluster.Step(step));
-    return reply.version() != 0 ? absl::OkStatus() : absl::AbortedError("another run has ended it");
+    return reply.version() != 0 ? absl::OkStatus()
+                                : absl::AbortedError("another run has ended the recovery");
   }
 
   bool ReusesAddress(const CheckedRescue& checked) const {
@@ -113,13 +114,13 @@ class Rescuer {
     if (status.ok()) return status;
     return WithContext(abandons_first
                            ? "the lost groups are abandoned, but their new groups are not set"
-                           : "the rescue may not have begun, though new groups may have joined",
+                           : "the recovery may not have begun, though new groups may have joined",
                        status);
   }
 
   // Waits until the rescue has ended, or the other run has stalled. Returns the latest catalog.
   absl::StatusOr<catalog::Catalog> Follow(catalog::Catalog catalog) {
-    parts_.replay.logger->info("another run of this rescue is at work: following it");
+    parts_.replay.logger->info("another run of this recovery is active; waiting for that run");
     Clock::Duration since = parts_.clock.Monotonic();
     while (catalog.has_rescue() && parts_.clock.Monotonic() - since < follow_patience_) {
       KDB_RETURN_IF_ERROR(parts_.servers.Pause(kPassPause));
@@ -148,7 +149,7 @@ class Rescuer {
         last = absl::OkStatus();
       }
       if (const catalog::Rescue* report = ReportOf(catalog, options_.lost[0])) return *report;
-      if (!catalog.has_rescue()) return absl::InternalError("meta has no record of the rescue");
+      if (!catalog.has_rescue()) return absl::InternalError("meta has no record of the recovery");
       if (!last.ok() && !MayPass(last)) return last;
 
       const bool advanced = std::exchange(position, PositionOf(catalog)) != PositionOf(catalog);

@@ -2,6 +2,7 @@
 #include "pkg/backup/rescue/fixture_test.h"
 #include "pkg/rescue/report.h"
 #include "pkg/rescue/survivors.h"
+#include "pkg/routing/import_sender.h"
 
 namespace kdb::backup {
 namespace {
@@ -199,7 +200,7 @@ TEST_F(RescueTest, ACopyThatHoldsExpiryGetsAWarning) {
   RoundsTest::SendLoanOp(2, hold);
   Lose(2);
   ASSERT_EQ(Rescue(2).status(), absl::OkStatus());
-  EXPECT_THAT(log_.str(), HasSubstr("group 3 will hold expiry"));
+  EXPECT_THAT(log_.str(), HasSubstr("group 3 will pause expiry"));
 }
 
 TEST_F(RescueTest, ASurvivorAtANewAddressCountsOnceItIsNamed) {
@@ -274,7 +275,7 @@ TEST_F(RescueTest, RefusalsNameTheirCauseAndChangeNothing) {
     state.set_room_bytes(UINT64_MAX);
     return address == "1.1" ? absl::UnimplementedError("") : absl::OkStatus();
   };
-  EXPECT_THAT(RefusalOf(two_to_three_), HasSubstr("1.1 is no kv server of release 0.7.0"));
+  EXPECT_THAT(RefusalOf(two_to_three_), HasSubstr("1.1 is not a kv server of release 0.7.0"));
   cluster_.down.insert("1.1");
   EXPECT_THAT(RefusalOf(two_to_three_), HasSubstr("choose another --scratch"));
   proxy_.clear_catalog_version();
@@ -425,17 +426,17 @@ TEST_F(RescueTest, ARunGivesUpAtOnceWhenItsTargetHasNoLeader) {
     return absl::UnavailableError("UNKNOWN no answer");
   };
   EXPECT_THAT(std::string(Rescue(2).status().message()),
-              HasSubstr("cannot fill group 3: it has no leader"));
+              HasSubstr("cannot fill group 3: the group has no leader"));
   EXPECT_EQ(unanswered, 1);
 }
 
 TEST_F(RescueTest, AFillOutlastsASlowTargetButNotOneWithoutALeader) {
-  for (const auto& [error, expected] :
-       {std::pair("UNKNOWN", 10), std::pair("TIMEOUT no leader", 2)}) {
+  for (const auto& [error, expected] : {std::pair(absl::UnavailableError("UNKNOWN"), 10),
+                                        std::pair(routing::LeaderlessError("any text"), 2)}) {
     int tries = 0;
-    cluster_.before = [&tries, text = error](std::string_view) {
+    cluster_.before = [&tries, status = error](std::string_view) {
       ++tries;
-      return absl::UnavailableError(text);
+      return status;
     };
     FillPlan plan;
     const std::vector<shard::Slot> slots{1};
@@ -455,7 +456,7 @@ TEST_F(RescueTest, ATargetThatIsLostMidwayJoinsTheRescue) {
   ASSERT_FALSE(Rescue(2).ok());
   Revive();
   EXPECT_THAT(std::string(Rescue({{2}, {{4, {}}}}).status().message()),
-              HasSubstr("has begun with group 3"));
+              HasSubstr("began with group 3"));
   Lose(3);
   ASSERT_EQ(Rescue({{2, 3}, {{4, {}}}}).status(), absl::OkStatus());
   EXPECT_TRUE(Live() == before);

@@ -34,7 +34,8 @@ absl::StatusOr<rescuepb::SurveyReply> RpcRescueCluster::Survey() {
   absl::StatusOr<rescuepb::SurveyReply> reply = meta_.SurveyRescue(kRescueMetaTimeout);
   if (rpc::LacksCall(reply.status())) {
     return absl::FailedPreconditionError(
-        "the meta servers run a release before 0.7.0, which has no rescue: upgrade them first");
+        "the meta servers run a release before 0.7.0, which has no quorum-loss recovery: upgrade "
+        "them first");
   }
   if (reply.ok()) KDB_RETURN_IF_ERROR(Follow(reply->catalog()));
   return reply;

@@ -20,8 +20,8 @@ absl::StatusOr<FetchedCopy> AsFetched(absl::StatusOr<std::unique_ptr<ReplayedGro
 
 absl::Status ChosenCopyIsGone(const catalog::LostGroup& lost, std::string_view remedy) {
   return absl::FailedPreconditionError(
-      fmt::format("this rescue has chosen a copy of group {} that is not there now ({}): {}, or "
-                  "pass --choose-again to go on with the next best one",
+      fmt::format("this recovery chose a copy of group {} that is now unavailable ({}): {}, or "
+                  "pass --choose-again to continue with the next best copy",
                   lost.gid(), rescue::Describe(lost.copy()), remedy));
 }
 
@@ -126,7 +126,7 @@ absl::StatusOr<Sources::State*> Sources::HandedOver(const catalog::RescuedSlots&
   };
   if (state->group == nullptr || std::ranges::any_of(part.slots(), is_damaged)) {
     return absl::DataLossError(fmt::format(
-        "{}. Let another member lead it, with kdbctl transfer-leader",
+        "{}. Let another member lead the group, with kdbctl transfer-leader",
         rescue::Describe(fmt::format("the leader of group {}", mark.gid()), state->damage)));
   }
   KDB_ASSIGN_OR_RETURN(const SlotClaims claims, ReadClaims(state->group->engine()));

@@ -88,7 +88,8 @@ absl::StatusOr<Sources::State*> Sources::Read(const catalog::Catalog& catalog,
       fmt::format("member {} of group {} at {}", member.state.member_id(), copy.gid, copy.address);
   if (state->diverged && !survey_.IsNamed(member.address)) {
     state->group = nullptr;
-    state->damage.unusable = "it differed from the other replicas. To use it, name it with --from";
+    state->damage.unusable =
+        "the member differed from the other replicas. To use its copy, name the member with --from";
   }
   if (!state->refusal.ok()) {
     parts_.replay.logger->warn("{} cannot be read now: {}", who, state->refusal.ToString());

@@ -153,7 +153,7 @@ absl::StatusOr<std::vector<rescue::Answer>> RescueSurvey::Inspect(
   for (size_t i = 0; i < addresses.size(); ++i) {
     if (absl::IsUnimplemented(replies[i].status())) {
       return absl::FailedPreconditionError(fmt::format(
-          "{} is no kv server of release 0.7.0 or later: upgrade it first", addresses[i]));
+          "{} is not a kv server of release 0.7.0 or later: upgrade it first", addresses[i]));
     }
     if (IsFinal(replies[i].status())) return replies[i].status();
     if (replies[i].ok()) answers.push_back({addresses[i], *std::move(replies[i])});
@@ -220,8 +220,8 @@ absl::StatusOr<std::vector<rescue::Answer>> RescueSurvey::Members(const catalog:
       members.push_back(member);
     } else if (ignored_.insert(member.address).second) {
       parts_.replay.logger->warn(
-          "{} is not used, because the same member runs at {}: to use it, stop that server and run "
-          "the rescue again",
+          "{} is not used, because the same member runs at {}: to use the directory, stop that "
+          "server and run the command again",
           member.address, server->second);
     }
   }
@@ -241,10 +241,10 @@ absl::StatusOr<backuppb::Mark> RescueSurvey::LiveMark(const catalog::Catalog& ca
     });
     if (silent == live.groups().end()) return mark;
     if (tries == kLiveMarkTries) {
-      return marker_.Explain(absl::UnavailableError(fmt::format(
-          "group {} has no leader either, and may have slots or transactions of the lost groups: "
-          "bring it back, or rescue it too",
-          silent->gid())));
+      return marker_.Explain(absl::UnavailableError(
+          fmt::format("group {} has no leader either, and may have slots or transactions of the "
+                      "lost groups: bring the group back, or name it among the lost groups",
+                      silent->gid())));
     }
     KDB_RETURN_IF_ERROR(parts_.servers.Pause(kLiveMarkPause));
   }

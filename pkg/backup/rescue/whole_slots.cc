@@ -31,7 +31,7 @@ class WholeSlotCopier {
     KDB_RETURN_IF_ERROR(Note("its scripts", CopyRange({first_script, end_of_scripts})));
     KDB_RETURN_IF_ERROR(Note("its functions", CopyRecord(exec::LibrarySetKey())));
     KDB_RETURN_IF_ERROR(Note("notify-keyspace-events", CopyRecord(exec::EventsKey())));
-    KDB_RETURN_IF_ERROR(Note("its hold on expiry", CopyRecord(exec::HoldKey())));
+    KDB_RETURN_IF_ERROR(Note("its expiry pause", CopyRecord(exec::HoldKey())));
     // From the loan totals to the outcomes (pkg/kv/FORMAT.md).
     KDB_RETURN_IF_ERROR(Note(kLedgerRecords, CopyRange({"\xff\xff\x07", "\xff\xff\x0b"})));
     KDB_RETURN_IF_ERROR(Write());

@@ -107,7 +107,7 @@ absl::StatusOr<exec::SlotSet> Decisions::Settle(const GroupPoint& lender, storag
     // A stale mark may lie before the loan got all its slots. Its point has a warning.
     if (fits || IsStale(point_.mark)) continue;
     return absl::DataLossError(fmt::format(
-        "a transaction of group {} does not fit the slots that group {} has lent", id.home, gid));
+        "a transaction of group {} does not fit the slots that group {} has locked", id.home, gid));
   }
   return undecided;
 }

@@ -9,7 +9,6 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/match.h"
 #include "pkg/backup/marks.h"
 #include "pkg/backup/restore/point_replay.h"
 #include "pkg/base/apply_levels.h"
@@ -19,6 +18,7 @@
 #include "pkg/kv/moves/pass_reader.h"
 #include "pkg/kv/slots.h"
 #include "pkg/kv/time_crossing.h"
+#include "pkg/routing/import_sender.h"
 #include "pkg/storage/system_record.h"
 
 namespace kdb::backup {
@@ -101,7 +101,7 @@ class GroupSender {
       if (!absl::IsUnavailable(status) || tries == kPortionTries) return status;
       if (plan_.before_retry) KDB_RETURN_IF_ERROR(plan_.before_retry(gid));
       // A slow group gets all tries, but not one that had no leader for two whole deadlines.
-      leaderless = absl::StartsWith(status.message(), "TIMEOUT no leader") ? leaderless + 1 : 0;
+      leaderless = routing::IsLeaderless(status) ? leaderless + 1 : 0;
       if (leaderless == kLeaderlessTries) return status;
       ++plan_.attempt;
     }

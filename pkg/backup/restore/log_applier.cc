@@ -165,8 +165,8 @@ void LogApplier::OnHashVerdict(const raft::StateHash& verdict) {
   if (verdict.index != hash_.index || !hash_error_.ok()) return;
   ++hashes_compared_;
   if (verdict.digest != hash_.digest)
-    Differ(
-        fmt::format("its state at entry {} has another hash than the replicas had", hash_.index));
+    Differ(fmt::format("its state at entry {} has a different hash than the replicas had",
+                       hash_.index));
   if (difference_.ok()) checked_index_ = std::max(checked_index_, verdict.index);
 }
 

@@ -48,12 +48,12 @@ void AddWarnings(Point& point) {
   const bool had_rounds = !HasSameLoanSteps({}, point.mark);
   if (had_rounds && IsStale(point.mark)) {
     point.warnings.emplace_back(
-        "the groups are not of one moment, so the state may have half of a transaction across "
-        "them");
+        "the groups' states are from different times, so the result may have half of a "
+        "transaction");
   } else if (had_rounds && !point.mark.follows_loans() && NeedsArchive(point)) {
     point.warnings.emplace_back(
         "kdb-backup was older than the servers then, so the state may have half of a transaction "
-        "across groups");
+        "across shards");
   }
   if (point.mark.untimed())
     point.warnings.emplace_back("a clock was wrong, so the true time of this state is not known");
@@ -291,10 +291,9 @@ absl::StatusOr<Point> PointFinder::OnBestBase(const Archived& archived) {
       mark.time_ms() - first->mark.time_ms() <= kToolClocksApartMs) {
     return OfBackup(*first);
   }
-  return absl::DataLossError(
-      fmt::format("no backup is of the history that the archive has at {}: the cluster went back "
-                  "in time",
-                  FormatTime(mark.time_ms())));
+  return absl::DataLossError(fmt::format(
+      "no backup belongs to the history that the archive has at {}: the cluster went back in time",
+      FormatTime(mark.time_ms())));
 }
 
 absl::StatusOr<Point> PointFinder::Plan(const backuppb::Manifest& base, const backuppb::Mark& mark,

@@ -45,7 +45,7 @@ absl::StatusOr<Point> PointFinder::AroundMissing(const Choice& choice, absl::Sta
 absl::Status PointFinder::WithWindows(const absl::Status& error, bool with_stale) const {
   std::string windows = DescribeWindows(WindowsOf(inventory_, with_stale));
   windows.pop_back();
-  return {error.code(), fmt::format("{}. These times can be restored:\n{}",
+  return {error.code(), fmt::format("{}. These times are in the store:\n{}",
                                     std::string(error.message()), windows)};
 }
 

@@ -174,8 +174,15 @@ void WarnOfDoubts(const LogApplier& applier, uint64_t gid, const obs::Logger& lo
 }  // namespace
 
 absl::Status CheckScratchRoom(uint64_t bytes, const ReplayOptions& options) {
-  KDB_ASSIGN_OR_RETURN(const FileSystem::Space space, options.fs.DiskSpace(options.dir));
-  const uint64_t kept = space.total_bytes / 100 * options.keep_free_percent;
+  absl::Status room = CheckScratchRoom(bytes, options.fs, options.dir, options.keep_free_percent);
+  if (!absl::IsResourceExhausted(room)) return room;
+  return absl::ResourceExhaustedError(std::string(room.message()) + "; choose another --scratch");
+}
+
+absl::Status CheckScratchRoom(uint64_t bytes, FileSystem& fs, const std::string& dir,
+                              int keep_free_percent) {
+  KDB_ASSIGN_OR_RETURN(const FileSystem::Space space, fs.DiskSpace(dir));
+  const uint64_t kept = space.total_bytes / 100 * keep_free_percent;
   if (kept <= space.available_bytes && bytes <= space.available_bytes - kept)
     return absl::OkStatus();
   const std::string reserve =
@@ -184,25 +191,26 @@ absl::Status CheckScratchRoom(uint64_t bytes, const ReplayOptions& options) {
           : fmt::format(" and must keep {} MiB (--keep-free; on Kubernetes, set scratch.size)",
                         kept >> 20);
   return absl::ResourceExhaustedError(
-      fmt::format("it needs {} in {}, which has {} MiB free{}; choose another --scratch",
-                  bytes == 0 ? "more room" : fmt::format("{} MiB", (bytes >> 20) + 1), options.dir,
+      fmt::format("the work needs {} in {}, which has {} MiB free{}",
+                  bytes == 0 ? "more room" : fmt::format("{} MiB", (bytes >> 20) + 1), dir,
                   space.available_bytes >> 20, reserve));
 }
 
 absl::Status CheckReplayable(const Point& point, const ReplayOptions& options) {
   for (const GroupPoint& group : point.groups) {
     if (group.mark.apply_level() <= kv::kApplyLevel) continue;
-    return absl::FailedPreconditionError(fmt::format(
-        "the backup has apply level {}, and this release knows only {}: use a newer one",
-        group.mark.apply_level(), kv::kApplyLevel));
+    return absl::FailedPreconditionError(
+        fmt::format("the backup has feature version {}, and this release supports only {}: use a "
+                    "newer kdb-backup",
+                    group.mark.apply_level(), kv::kApplyLevel));
   }
   if (options.any_architecture || point.mark.architecture() == Architecture())
     return absl::OkStatus();
-  return absl::FailedPreconditionError(fmt::format(
-      "the servers ran on {}, and this is {}: the last digits of INCRBYFLOAT, and of floating "
-      "point in scripts below apply level 8, may differ in the replay. Pass --any-architecture to "
-      "accept that",
-      absl::CHexEscape(point.mark.architecture()), Architecture()));
+  return absl::FailedPreconditionError(
+      fmt::format("the servers ran on {}, and this is {}: the last digits of INCRBYFLOAT, and of "
+                  "floating point in scripts below feature version 8, may differ in the replay. "
+                  "Pass --any-architecture to accept that",
+                  absl::CHexEscape(point.mark.architecture()), Architecture()));
 }
 
 absl::StatusOr<std::unique_ptr<ReplayedGroup>> ReplayedGroup::Replay(Repository& repository,

@@ -35,6 +35,9 @@ absl::Status CheckReplayable(const Point& point, const ReplayOptions& options);
 
 // RESOURCE_EXHAUSTED: the disk of `options.dir`, which exists, has no room for that much more.
 absl::Status CheckScratchRoom(uint64_t bytes, const ReplayOptions& options);
+// The same for any directory. The error has no advice on --scratch.
+absl::Status CheckScratchRoom(uint64_t bytes, FileSystem& fs, const std::string& dir,
+                              int keep_free_percent);
 
 // Its lent slots may lack a committed transaction. ReplayPoint (point_replay.h) adds those.
 class ReplayedGroup {

@@ -88,11 +88,11 @@ class Restorer {
   }
 
   static absl::Status NotEmpty(const std::string& server, const std::string& cluster) {
-    return absl::FailedPreconditionError(fmt::format(
-        "{} belongs to cluster {}, which this restore did not found. Restore needs servers on "
-        "empty directories that nobody has bootstrapped or joined, or the same time or backup as "
-        "the restore that founded it; nothing was changed",
-        server, cluster));
+    return absl::FailedPreconditionError(
+        fmt::format("{} belongs to cluster {}, which this restore did not bootstrap. Use servers "
+                    "on empty directories, and do not bootstrap or join them. To resume an earlier "
+                    "restore, give the same time or backup; nothing was changed",
+                    server, cluster));
   }
 
   absl::Status Resume(PointFinder& finder) {
@@ -189,8 +189,8 @@ class Restorer {
     absl::Status filled = Fill(repository_, result_.point, replay_, target, plan);
     if (plan.held_until_ms != 0) {
       result_.point.warnings.push_back(
-          fmt::format("expiry was held at that moment, and is now held until {}. Keys that are due "
-                      "expire then; CONFIG SET expiry-hold changes that time",
+          fmt::format("expiry was paused at that moment, and is now paused until {}. Keys that are "
+                      "due expire then; CONFIG SET expiry-hold changes that time",
                       FormatTime(plan.held_until_ms)));
       options_.logger->warn("{}", result_.point.warnings.back());
     }
@@ -260,7 +260,7 @@ class Restorer {
       ready.Update(target.Drain());
       if (!ready.ok()) {
         return WithContext(
-            fmt::format("group {} takes no data (restore needs the role admin)", gid), ready);
+            fmt::format("group {} refuses the data (restore needs the role admin)", gid), ready);
       }
     }
     return absl::UnavailableError(fmt::format("the leader of group {} keeps changing", gid));

@@ -75,7 +75,7 @@ absl::StatusOr<std::vector<std::string>> VerifyObjects(Repository& repository,
   KDB_ASSIGN_OR_RETURN(const std::vector<Window> windows, complete.Windows());
   if (windows != WindowsOf(complete.inventory()))
     problems.emplace_back(
-        "some times lack their log or their users; kdb-backup list has the others");
+        "some times lack their log or their users; kdb-backup list shows the restorable times");
   return problems;
 }
 

@@ -173,7 +173,7 @@ TEST_F(ArchiveRescueTest, ARescueIntoASpareGroupIsFollowedByABackupToo) {
   Pass(1);
   EXPECT_EQ(BackUpIfNeeded(), "");
   Finish();
-  EXPECT_EQ(BackUpIfNeeded(), "group 2 was rescued");
+  EXPECT_EQ(BackUpIfNeeded(), "group 2 was recovered from quorum loss");
   EXPECT_EQ(BackUpIfNeeded(), "");
 }
 
@@ -181,7 +181,8 @@ TEST_F(ArchiveRescueTest, CreateSaysAtOnceWhyItCannot) {
   Abandon();
   const absl::Status refusal = Create().status();
   EXPECT_TRUE(absl::IsFailedPrecondition(refusal)) << refusal;
-  EXPECT_THAT(std::string(refusal.message()), ::testing::HasSubstr("group 2 is being rescued"));
+  EXPECT_THAT(std::string(refusal.message()),
+              ::testing::HasSubstr("group 2 is in quorum-loss recovery"));
   EXPECT_LT(Now() - last_whole_ms_, 1000);
 }
 

@@ -60,7 +60,8 @@ absl::Status Archiver::Resume() {
   const MarkSpan last = *std::ranges::max_element(spans, {}, &MarkSpan::last_ms);
   backuppb::Marks marks;
   absl::Status read = parts_.repository.Read(Repository::NameOf(last), &marks);
-  if (read.ok() && marks.marks().empty()) read = absl::DataLossError("the last marks are empty");
+  if (read.ok() && marks.marks().empty())
+    read = absl::DataLossError("the last object of recovery points is empty");
   if (read.ok()) read = log_.Resume(last.timeline, *marks.marks().rbegin());
   if (!read.ok() && !absl::IsDataLoss(read)) return read;
   if (read.ok()) {
@@ -68,7 +69,7 @@ absl::Status Archiver::Resume() {
     last_span_ = last;
     went_back_ = marks.went_back();
   } else {
-    parts_.logger->warn("starting a new chain: {}", std::string(read.message()));
+    parts_.logger->warn("starting a new restorable range: {}", std::string(read.message()));
   }
   MutexLock lock(mu_);
   if (read.ok()) {
@@ -182,8 +183,7 @@ absl::Status Archiver::Upload() {
   if (!logs.ok() && !absl::IsAborted(logs) && !absl::IsOutOfRange(logs)) return logs;
   KDB_ASSIGN_OR_RETURN(const bool has_last_marks, StoreHasLastMarks());
   if (!has_last_marks)
-    return BreakChain(newest, /*went_back=*/false,
-                      "the store has lost the marks that were written last");
+    return BreakChain(newest, /*went_back=*/false, "the store has lost the newest recovery points");
   const bool patient =
       newest.mark.time_ms() - batch.front().mark.time_ms() < kLogPatience.count() &&
       std::ssize(batch) <= kLogPatience / std::chrono::seconds(1);
@@ -357,9 +357,9 @@ absl::StatusOr<std::string> Archiver::WhyBackUp() {
       if (each.second.mark.time_ms() >= backup.mark.time_ms()) std::tie(id, backup) = each;
     }
     if (backup.mark.time_ms() < *chain_ms_ || !Precedes(chain_start_, backup.mark))
-      return "the archive needs one to start from";
+      return "the archive needs a backup to start from";
     if (log_.bytes() - log_bytes_at_backup_ > std::max(backup.bytes, kLeastLogForBackup))
-      return "the log has outgrown the last one";
+      return "the log has outgrown the last backup";
     newest = newest_mark_;
     timeline = timeline_;
   }
@@ -369,12 +369,13 @@ absl::StatusOr<std::string> Archiver::WhyBackUp() {
     }
   }
   for (const uint64_t gid : catalog.abandoned()) {
-    if (FindMark(backup.mark, gid) != nullptr) return fmt::format("group {} was rescued", gid);
+    if (FindMark(backup.mark, gid) != nullptr)
+      return fmt::format("group {} was recovered from quorum loss", gid);
   }
   if (!newest.groups().empty() && HasDigests(newest) && !HasDigests(backup.mark))
-    return "the last one is from before the upgrade";
+    return "the last backup is from before the upgrade";
   KDB_ASSIGN_OR_RETURN(const bool other, IsOfOtherHistory(id, backup.mark, newest, timeline));
-  return other ? "the cluster has gone back in time since the last one" : "";
+  return other ? "the cluster has gone back in time since the last backup" : "";
 }
 
 // The cluster can go back to a place between the chain's last entry and a backup.

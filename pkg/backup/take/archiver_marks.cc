@@ -131,11 +131,12 @@ void Archiver::TellOfClocks(const backuppb::Mark& mark) {
   ahead_ms_ = std::max<int64_t>(ahead_ms, 0);
   const bool wrong = std::abs(ahead_ms) > kWrongClockMs && !mark.untimed();
   if (!std::exchange(own_clock_wrong_, wrong) && wrong) {
-    parts_.logger->warn("this machine's clock is {} ms {} the cluster's; marks use the cluster's",
-                        std::abs(ahead_ms), ahead_ms > 0 ? "ahead of" : "behind");
+    parts_.logger->warn(
+        "this machine's clock is {} ms {} the cluster's; recovery points use the cluster's clock",
+        std::abs(ahead_ms), ahead_ms > 0 ? "ahead of" : "behind");
   }
   if (std::exchange(untimed_, mark.untimed()) == mark.untimed()) return;
-  if (!mark.untimed()) return parts_.logger->info("times can be restored again");
+  if (!mark.untimed()) return parts_.logger->info("point-in-time recovery works again");
   parts_.logger->warn(
       "the clocks have jumped, or are behind {} in the store: for now, only the newest moment can "
       "be restored",

@@ -31,7 +31,7 @@ absl::Status AbortedUnlessFinal(uint64_t gid, const absl::Status& error) {
 
 absl::Status CheckpointUpload::Open(uint64_t gid, const std::vector<catalog::Member>& members,
                                     uint64_t min_index) {
-  absl::Status error = absl::UnavailableError("it has no members");
+  absl::Status error = absl::UnavailableError("the group has no members");
   for (const catalog::Member& member : members) {
     auto call = CallTo<backuppb::OpenCheckpointRequest>(member.address(),
                                                         parts_.repository.cluster_id(), gid);
@@ -86,7 +86,8 @@ absl::StatusOr<std::string> CheckpointUpload::ReadPart(const Checkpoint& checkpo
   part.set_bytes(static_cast<uint32_t>(bytes));
   absl::StatusOr<backuppb::ReadCheckpointReply> reply = parts_.servers.ReadCheckpoint(call);
   if (!reply.ok()) return reply.status();
-  if (reply->content().size() != bytes) return absl::InternalError("a server sent a short part");
+  if (reply->content().size() != bytes)
+    return absl::InternalError("a server sent an incomplete part of a file");
   return std::move(*reply->mutable_content());
 }
 

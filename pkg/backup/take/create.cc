@@ -48,10 +48,10 @@ absl::Status CheckNoRescue(const catalog::Catalog& catalog) {
   if (!catalog.has_rescue()) return absl::OkStatus();
   std::vector<uint64_t> lost;
   for (const catalog::LostGroup& group : catalog.rescue().groups()) lost.push_back(group.gid());
-  return absl::FailedPreconditionError(fmt::format(
-      "group {} is being rescued, and a backup needs all slots; take it when kdbctl rescue has "
-      "finished",
-      fmt::join(lost, ", ")));
+  return absl::FailedPreconditionError(
+      fmt::format("group {} is in quorum-loss recovery, and a backup needs all slots; take the "
+                  "backup when kdbctl rescue has finished",
+                  fmt::join(lost, ", ")));
 }
 
 class Creator {
@@ -165,7 +165,8 @@ class Creator {
     if (milliseconds(latest_ms - mark.time_ms()) <= clock_.Monotonic() - began + kClocksDiffer)
       return absl::OkStatus();
     options_.logger->warn(
-        "it is {}, but the store has times up to {}: choose this backup by its id, not by a time",
+        "the time is {}, but the store has times up to {}: choose this backup by its id, not by a "
+        "time",
         FormatTime(mark.time_ms()), FormatTime(latest_ms));
     mark.set_time_ms(latest_ms + 1);
     mark.set_ended_ms(latest_ms + 1);

@@ -253,7 +253,8 @@ TEST_F(CreateTest, RefusesANewerLevelAnotherProcessorAndOtherCounts) {
   EXPECT_TRUE(CheckReplayable(Find().value(), replay_).ok());
   manifest.mutable_mark()->mutable_groups(0)->set_apply_level(kv::kApplyLevel + 1);
   Rewrite(manifest);
-  EXPECT_THAT(MessageOf(CheckReplayable(Find().value(), replay_)), HasSubstr("use a newer one"));
+  EXPECT_THAT(MessageOf(CheckReplayable(Find().value(), replay_)),
+              HasSubstr("use a newer kdb-backup"));
 }
 
 }  // namespace

@@ -66,7 +66,7 @@ absl::StatusOr<backuppb::ReadLogReply> LogFetcher::AskMembers(uint64_t gid, uint
   const auto group = std::ranges::find(catalog.groups(), gid, &catalog::Group::gid);
   if (group == catalog.groups().end())
     return absl::OutOfRangeError("the group has left the cluster");
-  std::string why = "no member has applied it";
+  std::string why = "no member has applied the entry";
   int cut = 0;
   for (int i = 0; i < group->members_size(); ++i) {
     const int position = (good_[gid] + i) % group->members_size();
@@ -88,7 +88,7 @@ absl::StatusOr<backuppb::ReadLogReply> LogFetcher::AskMembers(uint64_t gid, uint
   }
   if (2 * cut <= group->members_size()) return absl::UnavailableError(why);
   return absl::OutOfRangeError(
-      "the members have cut it from their logs; see log-hold and disk-warn");
+      "the members have removed the entry from their logs; see log-hold and disk-warn");
 }
 
 }  // namespace kdb::backup

@@ -68,7 +68,8 @@ absl::StatusOr<backuppb::Mark> Marker::Take(const catalog::Catalog& catalog) {
   // Such a group is not asked: its old majority may answer, with a state that no longer counts.
   for (const catalog::Group& group : catalog.groups()) {
     if (group.state() != catalog::Group::ABANDONED) continue;
-    errors_[group.gid()] = absl::UnavailableError("it is abandoned, and a rescue is under way");
+    errors_[group.gid()] =
+        absl::UnavailableError("the group is abandoned, and quorum-loss recovery is in progress");
   }
   Answers answers;
   MarkClock::Readings began = ReadClocks();
@@ -129,7 +130,7 @@ absl::StatusOr<backuppb::Mark> Marker::TakeExact(const std::string& cluster_id,
   }
   absl::Status failure;
   if (!errors_.empty())
-    failure = Explain(absl::AbortedError("cannot hold the writes of all groups at once"));
+    failure = Explain(absl::AbortedError("cannot pause the writes of all groups at once"));
   errors_ = std::move(silent);
   if (failure.ok()) return mark;
   return failure;

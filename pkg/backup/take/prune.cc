@@ -127,7 +127,7 @@ class Pruner {
       whole = manifest.ok() ? CheckPieces(*manifest, sizes) : manifest.status();
       if (whole.ok()) return whole;
     }
-    return WithContext("nothing was deleted, because no newer backup is whole; take a backup",
+    return WithContext("nothing was deleted, because no newer backup is complete; take a backup",
                        whole);
   }
 

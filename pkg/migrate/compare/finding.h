@@ -48,7 +48,7 @@ namespace notes {
 inline constexpr std::string_view kOutlined =
     "are large and busy, and were compared only by type, length and expiry";
 inline constexpr std::string_view kOffsetKey =
-    "hold the offsets of an import that has not switched yet";
+    "store the offsets of a live migration before its cutover";
 inline constexpr std::string_view kDueKey = "are on the target only, and due to expire";
 inline constexpr std::string_view kDueField =
     "have fields on the target only that are due to expire";

@@ -119,7 +119,7 @@ absl::StatusOr<Findings> CompareKeys(const Sides& sides, std::vector<std::string
     ValuePair pair(sides, keys[i]);
     absl::StatusOr<Verdict> verdict = JudgeKey(pair, sources[i], targets[i]);
     if (absl::IsAborted(verdict.status())) {
-      verdict = Finding{Kind::kChanging, "it changed while it was read"};
+      verdict = Finding{Kind::kChanging, "the key changed while it was read"};
     } else if (absl::IsResourceExhausted(verdict.status())) {
       verdict = Finding{Kind::kUnchecked, std::string(verdict.status().message())};
     }

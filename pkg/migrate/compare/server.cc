@@ -7,6 +7,7 @@
 
 #include "pkg/base/status.h"
 #include "pkg/base/text.h"
+#include "pkg/resp/error_prefixes.h"
 #include "pkg/resp/integer.h"
 #include "pkg/resp/reply_writer.h"
 
@@ -194,7 +195,7 @@ absl::StatusOr<Answer> Server::Checked(absl::StatusOr<Answer> answer) const {
   if (error.starts_with("WRONGTYPE") || error.starts_with("NOGROUP") ||
       error.starts_with("ERR no such key")) {
     code = absl::StatusCode::kAborted;
-  } else if (error.starts_with("ERR the reply would be too large")) {
+  } else if (error.starts_with(resp::kReplyTooLargePrefix)) {
     code = absl::StatusCode::kResourceExhausted;
   } else if (IsTemporary(*answer)) {
     code = absl::StatusCode::kUnavailable;

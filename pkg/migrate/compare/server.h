@@ -72,7 +72,7 @@ class Server {
 
   // The answer may be an error reply.
   absl::StatusOr<Answer> NextOrError(const Keep& keep = {});
-  // An error reply becomes ABORTED if the key has changed, RESOURCE_EXHAUSTED if the reply would be
+  // An error reply becomes ABORTED if the key has changed, RESOURCE_EXHAUSTED if the reply may be
   // too large, UNAVAILABLE if it is temporary, and else FAILED_PRECONDITION. The server stays
   // usable after these.
   absl::StatusOr<Answer> Next(const Keep& keep = {});

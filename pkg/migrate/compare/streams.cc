@@ -129,7 +129,7 @@ class StreamPair {
     KDB_ASSIGN_OR_RETURN(Answers groups, pair_.Ask({"XINFO", "GROUPS", key_}, kNamesOfGroups));
     if (groups.source.shortened || groups.target.shortened) {
       return Finding{Kind::kUnchecked,
-                     fmt::format("it has more than {} groups", kNamesOfGroups.items)};
+                     fmt::format("the stream has more than {} groups", kNamesOfGroups.items)};
     }
     const auto name_of = [](const Answer& group) -> const std::string& {
       return group.Field("name").text;

@@ -63,6 +63,13 @@ TEST_F(CompareValues, AsksForLessWhenAReplyIsTooLarge) {
                 "target b:1: LRANGE was refused: ERR the reply would be too large");
 }
 
+TEST_F(CompareValues, AsksForLessWhateverAdviceFollowsThePrefix) {
+  PutBoth("k", {.type = "list", .list = {"a", "b"}});
+  target_.scripted["LRANGE k 0 512"] = target_.scripted["LRANGE k 0 7"] =
+      "-ERR the reply would be too large (setting max-output): any advice\r\n";
+  EXPECT_EQ(Run(), Lines{});
+}
+
 TEST_F(CompareValues, FindsAMemberOfEitherSide) {
   for (const std::string type : {"set", "zset", "hash"}) {
     for (const int count : {3, 700}) {
@@ -252,14 +259,14 @@ TEST_F(CompareStream, LetsPassWhatReplicationLeavesOut) {
 
 TEST_F(CompareStream, LeavesTooManyGroupsUnchecked) {
   const std::string many = RespArray(Lines(5001, RespArray({RespText("name"), RespText("g")})));
-  ExpectWith("XINFO GROUPS", many, Kind::kUnchecked, "it has more than 5000 groups");
+  ExpectWith("XINFO GROUPS", many, Kind::kUnchecked, "the stream has more than 5000 groups");
   source_.scripted["XINFO GROUPS"] = many;
-  ExpectFinding(Kind::kUnchecked, "it has more than 5000 groups");
+  ExpectFinding(Kind::kUnchecked, "the stream has more than 5000 groups");
 }
 
 TEST_F(CompareStream, GoesOnWhenAGroupVanishes) {
   ExpectWith("XINFO CONSUMERS", "-NOGROUP No such group\r\n", Kind::kChanging,
-             "it changed while it was read");
+             "the key changed while it was read");
 }
 
 }  // namespace

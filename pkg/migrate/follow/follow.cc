@@ -24,17 +24,17 @@ constexpr Millis kMeasureInterval(200);
 std::string_view AdviceAfter(Ending ending) {
   switch (ending) {
     case Ending::kRejected:
-      return "Nothing was switched, and the source goes on. Delete or rewrite any named keys at "
-             "the source and run the same command again, or pass --restart.";
+      return "There was no cutover, and the source keeps serving. Delete or rewrite any named keys "
+             "at the source and run the same command again, or pass --restart.";
     case Ending::kNeedsRestart:
       return "The import cannot resume. If the source still has its data, pass --restart to empty "
              "the target and start again.";
     case Ending::kUnconfirmed:
-      return "The switch is done, but the target gets no later write of the source. Stop the "
+      return "The cutover is done, but the target gets no later write of the source. Stop the "
              "source's clients now, because its pause runs out. Then repeat such writes at the "
              "target; kdb-backup compare finds them.";
     default:
-      return "This run switched nothing. Remove the cause, and run the same command again.";
+      return "This run made no cutover. Remove the cause, and run the same command again.";
   }
 }
 
@@ -90,8 +90,9 @@ class LiveImport {
                          }));
     auto opened = compare::OpenSources({options_.source}, options_.source_access, clock, *target);
     if (absl::IsInvalidArgument(opened.status())) {
-      return absl::InvalidArgumentError(MessageOf(opened.status()) +
-                                        "; give --from the Redis, and --to a proxy of ERaftKDB");
+      return absl::InvalidArgumentError(
+          MessageOf(opened.status()) +
+          "; pass the Redis as --from, and a proxy of ERaftKDB as --to");
     }
     KDB_ASSIGN_OR_RETURN(const auto sources, std::move(opened));
     std::vector<SourceState> primaries;
@@ -118,9 +119,9 @@ class LiveImport {
   absl::Status RequireEmptyTarget() {
     const auto refuse = [](const std::string& what) {
       return absl::FailedPreconditionError(fmt::format(
-          "the target is not empty ({}), and has no unfinished import. If an earlier run has "
-          "switched, keep this data, stop the source's clients, and run kdb-backup compare. If "
-          "nobody needs it, empty the target with FLUSHALL and FUNCTION FLUSH",
+          "the target is not empty ({}), and has no unfinished import. If an earlier run made the "
+          "cutover, keep this data, stop the source's clients, and run kdb-backup compare. If "
+          "nobody needs the data, empty the target with FLUSHALL and FUNCTION FLUSH",
           what));
     };
     return Retry(runtime_, [&]() -> absl::Status {
@@ -139,7 +140,8 @@ class LiveImport {
   }
 
   absl::Status EmptyUnfinishedImport() {
-    KDB_ASSIGN_OR_RETURN(const bool is_unfinished, ledger_.TakeOver("it was being emptied"));
+    KDB_ASSIGN_OR_RETURN(const bool is_unfinished,
+                         ledger_.TakeOver("the target was being emptied"));
     if (!is_unfinished) return absl::OkStatus();
     runtime_.Say("emptying the target");
     Peer target(options_.target, options_.target_access);
@@ -158,9 +160,10 @@ class LiveImport {
     }));
     if (options_.restarts) KDB_RETURN_IF_ERROR(EmptyUnfinishedImport());
     KDB_RETURN_IF_ERROR(RequireEmptyTarget());  // minutes may have passed
-    KDB_RETURN_IF_ERROR(ledger_.Create({.layout = layout_,
-                                        .positions = std::vector<Position>(links_.size()),
-                                        .obstacle = "it has not finished loading the snapshot"}));
+    KDB_RETURN_IF_ERROR(
+        ledger_.Create({.layout = layout_,
+                        .positions = std::vector<Position>(links_.size()),
+                        .obstacle = "that import has not finished loading the snapshot"}));
     ending_ = Ending::kNeedsRestart;
     KDB_RETURN_IF_ERROR(hold_.Begin());
     const std::unique_ptr<Worker> holding = hold_.KeepRenewing();

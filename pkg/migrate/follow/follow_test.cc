@@ -123,8 +123,8 @@ TEST_F(FollowTest, RenewsTheHoldUnlessItHasEnded) {
   LeaveUnfinished();
   EXPECT_EQ(target_.hold, "86400");
   At("paused", [&] { target_.hold = "0"; });
-  ExpectEnding(Ending::kNeedsRestart, "hold on expiry has ended");
-  ExpectEnding(Ending::kNeedsRestart, "hold on expiry has ended");
+  ExpectEnding(Ending::kNeedsRestart, "expiry pause has ended");
+  ExpectEnding(Ending::kNeedsRestart, "expiry pause has ended");
 }
 
 TEST_F(FollowTest, WritesNothingIfItCannotBegin) {
@@ -135,7 +135,7 @@ TEST_F(FollowTest, WritesNothingIfItCannotBegin) {
   source_.scripted["PSYNC"] = "-NOPERM no\r\n";
   ExpectEnding(Ending::kStopped, "PSYNC was refused: NOPERM no");
   source_.info = "eraftkdb_version:0.8.0\n";
-  ExpectEnding(Ending::kStopped, "it is an ERaftKDB");
+  ExpectEnding(Ending::kStopped, "the server is an ERaftKDB");
   options_.source = options_.target;
   ExpectEnding(Ending::kStopped, "the same server");
   EXPECT_TRUE(target_.Content().empty());

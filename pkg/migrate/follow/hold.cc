@@ -39,8 +39,8 @@ absl::Status Hold::Renew() {
     if (!left) return absl::UnavailableError("the target does not report its expiry-hold");
     if (*left == 0) {
       return absl::DataLossError(
-          "the target's hold on expiry has ended, so it may have deleted keys that the source has "
-          "renewed; leave expiry-hold to the import");
+          "the target's expiry pause has ended, so the target may have deleted keys that the "
+          "source has renewed; leave expiry-hold to the import");
     }
     if (*left > kHoldSeconds - kRenewAfterSeconds) return absl::OkStatus();
     return target_.Call({"CONFIG", "SET", "expiry-hold", std::to_string(kHoldSeconds)}).status();

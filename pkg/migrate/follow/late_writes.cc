@@ -31,7 +31,7 @@ absl::Status LateWrites::Check() {
     status.Update(CheckSource(source, late));
   if (late.empty()) return status;
   return absl::AbortedError(fmt::format(
-      "the source took writes that the target lacks: {}{}; a client still uses it",
+      "the source took writes that the target lacks: {}{}; a client still uses the source",
       fmt::join(late, ", "), late.size() < kMaxNamedWrites ? "" : ", and perhaps more"));
 }
 

@@ -97,7 +97,7 @@ absl::Status Link::RequireUnchanged(const SourceState& state, Peer& peer) const 
   if (state.slots == first_.slots) return absl::OkStatus();
   return absl::DataLossError(
       fmt::format("source {}: a resharding has changed its slots; let it finish, and move no slots "
-                  "until the switch",
+                  "until the cutover",
                   state.address));
 }
 
@@ -108,8 +108,8 @@ absl::Status Link::FetchSnapshot() {
   KDB_ASSIGN_OR_RETURN(const SourceState primary, PrimaryOf(first_.address, access_));
   if (snapshots_ == kMaxSnapshots) {
     return absl::FailedPreconditionError(
-        fmt::format("source {}: {} snapshots broke off; see its log, which may name its disk or "
-                    "client-output-buffer-limit",
+        fmt::format("source {}: {} snapshots were interrupted; see its log, which may name its "
+                    "disk or client-output-buffer-limit",
                     primary.address, kMaxSnapshots));
   }
   runtime_.Say(fmt::format("source {}: snapshot requested", primary.address));

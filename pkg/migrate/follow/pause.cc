@@ -37,7 +37,7 @@ absl::StatusOr<Millis> Pause::Renew(size_t source, SteadyTime deadline) {
   if (!is_kept_ && runtime_.clock().Now() >= deadline) {
     reached_limit_ = true;
     runtime_.Stop(absl::DeadlineExceededError(
-        fmt::format("the switch was not ready after a pause of {:.0f} s; check the target, choose "
+        fmt::format("the cutover was not ready after a pause of {:.0f} s; check the target, choose "
                     "a time with fewer writes, or raise --max-pause",
                     Seconds(limit_))));
   }

@@ -146,7 +146,8 @@ absl::StatusOr<std::vector<SourceState>> Switchover::CompareAndStop() {
     StartApplying();
   }
   return absl::AbortedError(
-      "the target lost replies during each comparison; switch when its servers are stable");
+      "the target lost replies during each comparison; repeat the cutover when its servers are "
+      "stable");
 }
 
 absl::Status Switchover::RequireNoPromotion() {
@@ -182,7 +183,8 @@ absl::Status Switchover::Switch() {
 
 // The marks go before the clients come, so --restart can never empty a target that is in use.
 absl::Status Switchover::Release(LateWrites& late) {
-  KDB_RETURN_IF_ERROR(parts_.ledger.SetObstacle("it stopped while it released the hold on expiry"));
+  KDB_RETURN_IF_ERROR(
+      parts_.ledger.SetObstacle("that import stopped while it ended the expiry pause"));
   ending_ = Ending::kNeedsRestart;
   KDB_RETURN_IF_ERROR(parts_.hold.Release());
   KDB_RETURN_IF_ERROR(late.Check());  // that can have taken long

@@ -152,7 +152,7 @@ TEST_F(SwitchoverTest, NoticesAReplicaThatWasPromotedInThePause) {
 
 TEST_F(SwitchoverTest, DoesNotCallTheClientsAfterAWriteDuringTheRelease) {
   target_.fate = [&](const auto& commands) {
-    if (commands[0].back().ends_with("hold on expiry")) source_.Do("SET late 1");
+    if (commands[0].back().ends_with("expiry pause")) source_.Do("SET late 1");
     return Fate::kAnswered;
   };
   ExpectEnding(Ending::kNeedsRestart, "SET \"late\"");

@@ -48,7 +48,7 @@ absl::StatusOr<Url> ParseUrl(std::string_view text) {
   text.remove_prefix(url.address.size());
   if (text.empty() || text == "/" || text == "/0") return url;
   return absl::InvalidArgumentError(
-      "end the URL after the port: all databases are followed, and options are given as flags");
+      "end the URL after the port: all databases are migrated, and options are given as flags");
 }
 
 }  // namespace kdb::migrate::follow

@@ -67,8 +67,8 @@ absl::Status Verifier::CompareRunning(absl::FunctionRef<absl::Status()> catch_up
     if (open_bytes > kMaxOpenBytes) {
       runtime_.Stop(absl::AbortedError(
           fmt::format("over {} keys keep changing or differ, such as {} in database {}, which is "
-                      "too many to compare in a pause; switch at a time with fewer writes, or pass "
-                      "--restart if kdb-backup compare finds differences",
+                      "too many to compare in a pause; make the cutover at a time with fewer "
+                      "writes, or pass --restart if kdb-backup compare finds differences",
                       open_keys, QuoteKey(key), database)));
     } else if (keys[database].insert(key).second) {
       open_bytes += key.size() + kBytesPerOpenKey;
