@@ -59,10 +59,11 @@ void AddSettings(config::Settings& s, Flags* f) {
   s.Add("password-file", &f->proxy.password_file,
         "File with the default user's passwords, one per line, reloaded when it changes; empty: no "
         "password");
-  s.Add("disable-commands", &f->disabled_commands,
-        "Commands that no user may run, even in transactions and scripts, comma-separated, as in "
-        "FLUSHALL,FLUSHDB. Clients get -NOPERM",
-        [](const std::string& text) { return acl::ParseDisabledCommands(text).status(); });
+  s.AddPhrases(
+      "disable-commands", &f->disabled_commands,
+      "Commands that no user may run, even in transactions and scripts, comma-separated, as in "
+      "FLUSHALL,FLUSHDB. Clients get -NOPERM",
+      [](const std::string& text) { return acl::ParseDisabledCommands(text).status(); });
   process::AddClientTlsSettings(s, &f->client_tls);
   process::AddTlsSettings(s, &f->tls);
   s.AddDuration("deadline", &f->proxy.deadline,

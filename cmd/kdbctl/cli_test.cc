@@ -61,6 +61,7 @@ TEST(CliTest, TheRescueExampleBoundsTheLoss) {
 
 TEST(CliTest, ATypoGetsTheNearestName) {
   EXPECT_THAT(Parse("member repalce 1 2 a:1"), HasSubstr("did you mean replace?"));
+  EXPECT_THAT(Parse("--meta a:1 stauts"), HasSubstr("did you mean status?"));
   EXPECT_THAT(Parse("moves cancle"), HasSubstr("did you mean cancel?"));
   EXPECT_THAT(Parse("rebalance --dryrun"), HasSubstr("did you mean --dry-run?"));
 }

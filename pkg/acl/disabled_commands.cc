@@ -8,7 +8,6 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "pkg/acl/absent_commands.h"
-#include "pkg/base/status.h"
 #include "pkg/redis/ascii.h"
 
 namespace kdb::acl {
@@ -38,7 +37,8 @@ absl::Status CheckCanDisable(const std::string& name) {
 
 }  // namespace
 
-absl::StatusOr<std::vector<std::string>> ParseDisabledCommands(const std::string& text) {
+absl::StatusOr<std::vector<std::string>> ParseDisabledCommands(const std::string& text,
+                                                               std::vector<std::string>* skipped) {
   const std::vector<std::string> items = absl::StrSplit(
       absl::StrReplaceAll(redis::ToLower(text), {{"\u00a0", " "}}), absl::ByAnyChar(",;\n\"'[]"));
   std::vector<std::string> names;
@@ -49,7 +49,11 @@ absl::StatusOr<std::vector<std::string>> ParseDisabledCommands(const std::string
       if (i + 1 < words.size() && IsSubcommandOf(name, std::string(words[i + 1]))) {
         name.append("|").append(words[++i]);
       }
-      KDB_RETURN_IF_ERROR(CheckCanDisable(name));
+      if (const absl::Status valid = CheckCanDisable(name); !valid.ok()) {
+        if (skipped == nullptr) return valid;
+        skipped->emplace_back(valid.message());
+        continue;
+      }
       if (std::ranges::count(names, name) == 0) names.push_back(name);
     }
   }

@@ -215,6 +215,15 @@ std::string CauseOf(const CLI::App& command, const CLI::Error& error) {
       if (word != "--") return ExplainWord(command, word);
     }
   }
+  // An option with several values takes a mistyped command as one more value.
+  for (const CLI::Option* option : ListedOptions(command)) {
+    for (size_t i = 1; i < option->results().size(); ++i) {
+      const std::string& word = option->results()[i];
+      if (word.find(':') == word.npos && !DidYouMean(word, CommandNames(command)).empty()) {
+        return ExplainWord(command, word);
+      }
+    }
+  }
   const std::string text = error.what();
   if (error.get_name() == "RequiredError" && command.get_require_subcommand_min() > 0) {
     return fmt::format("a command is required: {}", fmt::join(CommandNames(command), ", "));

@@ -169,6 +169,17 @@ void Settings::Add(const std::string& name, std::vector<std::string>* value,
       Kind::kList);
 }
 
+void Settings::AddPhrases(const std::string& name, std::string* value, const std::string& help,
+                          Check check) {
+  AddSetting(
+      name, help, [value] { return *value; },
+      [value, check](const auto& v) {
+        *value = fmt::format("{}", fmt::join(v, ","));
+        return check(*value);
+      },
+      Kind::kPhrases);
+}
+
 void Settings::AddChoice(const std::string& name, std::string* value, const std::string& help,
                          std::vector<std::string> choices) {
   std::string shown = fmt::format("{}: {}", help, fmt::join(choices, ", "));
@@ -294,7 +305,8 @@ absl::Status Settings::ParseFile(const std::string& path) {
       return absl::InvalidArgumentError(
           fmt::format("{}: already set in line {}", where, first->second));
     }
-    KDB_RETURN_IF_ERROR(WithContext(where, CheckForm(item, setting->kind == Kind::kList)));
+    const bool is_list = setting->kind == Kind::kList || setting->kind == Kind::kPhrases;
+    KDB_RETURN_IF_ERROR(WithContext(where, CheckForm(item, is_list)));
     if (!std::all_of(item.values.begin(), item.values.end(), IsUtf8)) {
       std::cerr << fmt::format("{}: warning: {}: not UTF-8: the bytes are used unchanged\n",
                                program_, where);

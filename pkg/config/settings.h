@@ -35,6 +35,9 @@ class Settings {
            uint64_t max);
   void Add(const std::string& name, std::vector<std::string>* value, const std::string& help,
            Check check = nullptr);
+  // A list whose items may have spaces. `value` gets the items of a YAML list joined by commas.
+  void AddPhrases(const std::string& name, std::string* value, const std::string& help,
+                  Check check);
   // One of `choices`.
   void AddChoice(const std::string& name, std::string* value, const std::string& help,
                  std::vector<std::string> choices);
@@ -56,7 +59,7 @@ class Settings {
 
  private:
   struct Setting;
-  enum class Kind { kText, kSwitch, kNumber, kList, kPercent, kSize, kDuration };
+  enum class Kind { kText, kSwitch, kNumber, kList, kPhrases, kPercent, kSize, kDuration };
 
   void AddSetting(const std::string& name, const std::string& help,
                   std::function<std::string()> show,

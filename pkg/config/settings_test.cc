@@ -169,6 +169,15 @@ TEST_F(SettingsTest, ListsAreWrittenInManyWays) {
   EXPECT_THAT(bound_.seeds, ElementsAre("a:1", "b:2"));
 }
 
+TEST_F(SettingsTest, PhrasesKeepTheirSpaces) {
+  std::string phrases;
+  settings_.AddPhrases("phrases", &phrases, "",
+                       [](const std::string&) { return absl::OkStatus(); });
+  const std::string path = WriteFile("phrases: [a b, c]\n");
+  ASSERT_TRUE(Parse({"--config", path.c_str()}).ok());
+  EXPECT_EQ(phrases, "a b,c");
+}
+
 TEST_F(SettingsTest, OneValueMayBeAListOfOne) {
   std::string one = WriteFile("listen:\n- h:2\n");
   ASSERT_TRUE(Parse({"--config", one.c_str()}).ok());

@@ -81,9 +81,15 @@ absl::Status AddDatabaseLimit(const std::vector<std::string>& values, Standalone
   return absl::OkStatus();
 }
 
-absl::Status DisableCommands(const std::vector<std::string>& values, StandaloneOptions* options) {
-  KDB_ASSIGN_OR_RETURN(const std::vector<std::string> names,
-                       acl::ParseDisabledCommands(fmt::format("{}", fmt::join(values, " "))));
+// A bad name in the image's variable is only a warning, because 0.8.0 started with any value there.
+absl::Status DisableCommands(const std::vector<std::string>& values, const std::string& origin,
+                             StandaloneOptions* options) {
+  std::vector<std::string> skipped;
+  KDB_ASSIGN_OR_RETURN(
+      const std::vector<std::string> names,
+      acl::ParseDisabledCommands(fmt::format("{}", fmt::join(values, " ")),
+                                 origin.ends_with("_DISABLE_COMMANDS") ? &skipped : nullptr));
+  for (const std::string& why : skipped) options->warnings.push_back(origin + ": " + why);
   options->disabled_commands.insert(names.begin(), names.end());
   return absl::OkStatus();
 }
@@ -188,7 +194,10 @@ absl::Status ApplyDirective(const Directive& directive, StandaloneOptions* optio
   if (name == "database-limit") return AddDatabaseLimit(values, options);
   if (name == "disable-commands" ||
       (name == "rename-command" && values.size() == 2 && values[1].empty())) {
-    return DisableCommands(values, options);
+    return DisableCommands(values, origin, options);
+  }
+  if (name == "proxy-flag" && values.size() == 1 && values[0].starts_with("--disable-commands=")) {
+    return DisableCommands({values[0].substr(values[0].find('=') + 1)}, origin, options);
   }
   if (name == "bind") return SetBind(values, options);
   const absl::StatusOr<bool> applied = ApplyValue(name, values.empty() ? "" : values[0], options);

@@ -53,6 +53,7 @@ struct StandaloneOptions {
   bool version = false;
 
   std::vector<std::string> notes;  // for the log, such as settings that have no effect
+  std::vector<std::string> warnings;
   // Where the passwords are among the arguments: the index, and the offset in that argument.
   std::vector<std::pair<size_t, size_t>> secrets;
 };

@@ -53,11 +53,13 @@ TEST(ImageVariables, AreRefusedIfUsersWouldRelyOnThem) {
 }
 
 TEST(ImageVariables, DisabledCommandsAddUp) {
-  const auto options = ParseInImage({{"VALKEY_DISABLE_COMMANDS", "FLUSHDB, flushall"}},
-                                    {"--rename-command", "KEYS", ""});
-  EXPECT_THAT(options->disabled_commands, ElementsAre("flushall", "flushdb", "keys"));
-  EXPECT_THAT(ParseInImage({{"REDIS_DISABLE_COMMANDS", "FLUSHAL"}}).status().ToString(),
-              HasSubstr("REDIS_DISABLE_COMMANDS: 'flushal' is not a command"));
+  const auto options =
+      ParseInImage({{"VALKEY_DISABLE_COMMANDS", "FLUSHDB, flushall"}},
+                   {"--rename-command", "KEYS", "", "--proxy-flag=--disable-commands=SORT"});
+  EXPECT_THAT(options->disabled_commands, ElementsAre("flushall", "flushdb", "keys", "sort"));
+  const auto mistyped = ParseInImage({{"REDIS_DISABLE_COMMANDS", "FLUSHAL,KEYS"}});
+  EXPECT_THAT(mistyped->disabled_commands, ElementsAre("keys"));
+  EXPECT_THAT(mistyped->warnings, ElementsAre(HasSubstr("'flushal' is not a command")));
   EXPECT_FALSE(ParseInImage({}, {"--rename-command", "KEYS", "other"}).ok());
 }
 

@@ -23,7 +23,8 @@ struct RedisSettings {
 constexpr RedisSettings kRefusedSettings[] = {
     {"replicaof slaveof master* primary* sentinel", "for replicas, run a cluster"},
     {"cluster-enabled", "for clients of Redis Cluster, use --proxy-flag=--redis-mode=cluster"},
-    {"rename-command", "use --disable-commands, or create users with ACL SETUSER"},
+    {"rename-command",
+     "disable the command with the new name \"\", or create users with ACL SETUSER"},
     {"aclfile user", "create users with ACL SETUSER, which is durable"},
     {"tls-*", "for TLS, use --proxy-flag=--client-tls-dir=DIR"},
     {"loadmodule", "modules do not exist here, so remove it"},

@@ -164,6 +164,7 @@ class Standalone {
       }
     }
     for (const std::string& note : options.notes) logger_->info("{}", note);
+    for (const std::string& warning : options.warnings) logger_->warn("{}", warning);
     if (plan_.memory.max_value != 0) {
       logger_->info("with {} MiB of memory, an argument can have {} MiB", memory_limit_ >> 20,
                     plan_.memory.max_value >> 20);
