@@ -180,6 +180,15 @@ std::vector<uint64_t> GroupsWithoutLeader(const catalog::Catalog& catalog,
   return gids;
 }
 
+std::string LeaderlessMetaText(const std::vector<MemberRow>& rows) {
+  const bool led = std::ranges::any_of(rows, [](const MemberRow& row) {
+    return row.gid == 0 && row.status.has_value() && row.status->leader() != 0;
+  });
+  if (led) return "";
+  return "meta has no leader: start its missing members. If a majority is gone for good, recover "
+         "meta before any shard group (docs/disaster-recovery.md)\n";
+}
+
 // A rescue that is under way must be named in the same command.
 std::string LeaderlessText(const catalog::Catalog& catalog, const std::vector<uint64_t>& gids) {
   if (gids.empty()) return "";
@@ -224,7 +233,8 @@ StatusPages StatusOf(const catalog::Catalog& catalog, const tls::Policy& tls) {
   for (const MemberRow& row : rows) json["members"].push_back(ToJson(row));
   return {.text = fmt::format("cluster {}, catalog version {}\n{}{}", catalog.cluster_id(),
                               catalog.version(), MemberTable(rows), ScalingText(catalog)) +
-                  LeaderlessText(catalog, leaderless) + RescuesText(catalog),
+                  LeaderlessMetaText(rows) + LeaderlessText(catalog, leaderless) +
+                  RescuesText(catalog),
           .json = json.dump(2) + "\n"};
 }
 

@@ -111,7 +111,9 @@ std::string OperatorAdviceCommand(const catalog::Catalog& catalog) {
 
 std::string ResumeCommand(const catalog::Catalog& catalog) {
   const std::string advice = OperatorAdviceCommand(catalog);
-  return advice.empty() ? "kdbctl " + RescueArguments(catalog) : advice;
+  if (!advice.empty()) return advice;
+  return "kdbctl " +
+         (NeedsNewGroup(catalog) ? RescuePlanArguments(catalog) : RescueArguments(catalog));
 }
 
 NextStep StepAfterRecovery(const catalog::Catalog& catalog, const std::vector<std::string>& meta) {

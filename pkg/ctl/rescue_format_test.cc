@@ -90,6 +90,13 @@ TEST_F(RescueFormatTest, StatusOffersARescueOfAllLostGroups) {
   EXPECT_EQ(nlohmann::json::parse(status.json)["without_leader"], nlohmann::json::array({1}));
 }
 
+TEST_F(RescueFormatTest, StatusPutsMetaFirstAndOffersOnlyThePlanOfANewRescue) {
+  lost_.set_to(0);
+  const std::string text = StatusOf(catalog_, {}).text;
+  EXPECT_LT(text.find("meta has no leader"), text.find("no leader in group 1"));
+  EXPECT_THAT(text, ::testing::EndsWith("kdbctl rescue 2 --to 7=HOST,HOST,HOST\n"));
+}
+
 TEST_F(RescueFormatTest, MovesAndRebalancesPointToTheRescue) {
   EXPECT_EQ(MovesText(moves_), RescueProgressText(catalog_));
   EXPECT_THAT(PlanFor(catalog_, {}).status().ToString(), ::testing::HasSubstr("kdbctl rescue 2"));
