@@ -249,7 +249,7 @@ absl::StatusOr<Settings::Outcome> Settings::Parse(int argc, const char* const* a
     if (setting->help.empty()) setting->option->group("");
     if (setting->kind == Kind::kSwitch) {
       setting->option->expected(0, 1)->default_str("true");
-    } else if (setting->kind != Kind::kList) {
+    } else if (setting->kind != Kind::kList && setting->kind != Kind::kPhrases) {
       setting->option->expected(1)->multi_option_policy(CLI::MultiOptionPolicy::TakeLast);
     }
   }

@@ -176,6 +176,8 @@ TEST_F(SettingsTest, PhrasesKeepTheirSpaces) {
   const std::string path = WriteFile("phrases: [a b, c]\n");
   ASSERT_TRUE(Parse({"--config", path.c_str()}).ok());
   EXPECT_EQ(phrases, "a b,c");
+  ASSERT_TRUE(Parse({"--phrases", "d e", "--phrases", "f"}).ok());
+  EXPECT_EQ(phrases, "d e,f");
 }
 
 TEST_F(SettingsTest, OneValueMayBeAListOfOne) {
