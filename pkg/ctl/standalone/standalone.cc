@@ -320,8 +320,10 @@ class Standalone {
         target.may_write ? SetKeyEvents(target.address, target.password, *plan_.options.key_events)
                          : absl::FailedPreconditionError("the port needs TLS");
     if (status.ok() || absl::IsUnavailable(status)) return status;
-    logger_->warn("notify-keyspace-events was not set ({}): send CONFIG SET once, which is durable",
-                  std::string(status.message()));
+    logger_->warn(
+        "notify-keyspace-events was not set ({}): send CONFIG SET once, with CONFIG enabled; the "
+        "setting is durable",
+        std::string(status.message()));
     return absl::OkStatus();
   }
 
