@@ -76,13 +76,13 @@ func (e *env) expectSamePods(old map[string]string) {
 func upgradePreviousOperator(e *env) {
 	defer e.useOperator(e.root)
 	e.makeStore("backups")
-	e.installRelease(previousRelease, "--set=backup.store.claimName=backups,backup.schedule=")
+	e.installRelease(previousRelease, "--set=backup.store.claimName=backups,backup.schedule=,tls.cluster=true")
 	e.awaitWhole(allPods + 1)
 	t := e.startTraffic()
 	old := e.podUIDs(ofMy)
 
 	e.useOperator(e.root)
-	e.awaitField("kdb/my", ".status.operator") // the previous one does not write this
+	e.awaitField("kdb/my", ".status.declaredTLS") // the previous one does not write this
 	e.until(recovery, "the new operator has finished", func() string { return e.kdb("my").Unfinished() })
 	e.expectSamePods(old)
 	t.finish()
