@@ -20,7 +20,7 @@ constexpr char kLevelsFile[] = "testdata/command_levels.txt";
 constexpr char kLevelsAdvice[] =
     "A released level must never change: during an upgrade, its replicas would differ. Give a new "
     "command a level that is not released yet, and list it under that level in "
-    "pkg/exec/testdata/command_levels.txt. See \"Adding a command\" in docs/development.md.";
+    "pkg/exec/testdata/command_levels.txt. See \"Adding a command\" in CONTRIBUTING.md.";
 
 std::vector<const redis::Command*> RowsWithSubcommands() {
   std::vector<const redis::Command*> rows(InternalCommands().begin(), InternalCommands().end());
