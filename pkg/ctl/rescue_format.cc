@@ -110,7 +110,7 @@ std::string OperatorAdviceCommand(const catalog::Catalog& catalog) {
 }
 
 std::string ResumeCommand(const catalog::Catalog& catalog) {
-  const std::string advice = OperatorAdviceCommand(catalog);
+  std::string advice = OperatorAdviceCommand(catalog);
   if (!advice.empty()) return advice;
   return "kdbctl " +
          (NeedsNewGroup(catalog) ? RescuePlanArguments(catalog) : RescueArguments(catalog));

@@ -89,7 +89,9 @@ absl::Status DisableCommands(const std::vector<std::string>& values, const std::
       const std::vector<std::string> names,
       acl::ParseDisabledCommands(fmt::format("{}", fmt::join(values, " ")),
                                  origin.ends_with("_DISABLE_COMMANDS") ? &skipped : nullptr));
-  for (const std::string& why : skipped) options->warnings.push_back(origin + ": " + why);
+  for (const std::string& why : skipped) {
+    options->warnings.push_back(fmt::format("{}: {}", origin, why));
+  }
   options->disabled_commands.insert(names.begin(), names.end());
   return absl::OkStatus();
 }
