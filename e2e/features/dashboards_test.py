@@ -14,7 +14,7 @@ from unittest import mock
 
 import yaml  # type: ignore[import]  # Debian has no stubs for it
 
-from e2e.harness import missing, run
+from e2e.harness import run
 from e2e.harness.backups import Archive, Tool
 from e2e.harness.cluster import Failure, die_with_parent, free_ports, http, wait_for
 from e2e.harness.deployment import Deployment, addresses, kill, start
@@ -194,7 +194,7 @@ def quorum_loss(boards, cluster, client):
 
 def dashboards(test):
     if not shutil.which("prometheus"):
-        raise missing("prometheus")
+        raise Failure("prometheus is missing: run make test-deps, which installs Debian's package")
     disk = SlowDisk(test.build, test.work / "disk")
     cluster = Deployment(test)
     cluster.proxies[0].flags.append("--deadline=2s")
