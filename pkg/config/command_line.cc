@@ -224,7 +224,7 @@ std::string CauseOf(const CLI::App& command, const CLI::Error& error) {
       }
     }
   }
-  const std::string text = error.what();
+  std::string text = error.what();
   if (error.get_name() == "RequiredError" && command.get_require_subcommand_min() > 0) {
     return fmt::format("a command is required: {}", fmt::join(CommandNames(command), ", "));
   }

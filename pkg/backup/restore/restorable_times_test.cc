@@ -8,7 +8,7 @@ namespace {
 class RestorableTimesTest : public HistoryTest {
  protected:
   std::vector<Window> Listed(const std::vector<Window>& windows) {
-    const std::vector<Window> listed =
+    std::vector<Window> listed =
         RestorableTimes(repository_, ReadInventory(repository_).value(), windows,
                         /*with_stale=*/false, NoProgress, &unreadable_)
             .value();
