@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Runs the unit tests of the packages that changed under ASan, UBSan and TSan; `make sanitize-changed` calls it.
 
-The package with the most changed lines comes first, and always finishes under ASan. Whatever a limit leaves out is named,
+The package with the most changed lines comes first, and the time counts once it is built. Whatever a limit leaves out is named,
 and is no failure: `make sanitize` and `make tsan` run all tests.
 """
 
@@ -82,19 +82,26 @@ def presets(package: Package) -> list[str]:
     return ["fuzz", "tsan"] if any(THREADS.search(path.read_text()) for path in sources) else ["fuzz"]
 
 
+def compile_tests(package: Package, preset: str, jobs: str, end: float | None) -> tuple[int | None, str]:
+    build = pathlib.Path("build", preset)
+    if not (build / "build.ninja").exists():
+        code, output = run(["cmake", "--preset", preset], end, {})
+        if code != 0:
+            return code, output
+    return run(["ninja", "-C", str(build), "-j", jobs, f"{package.name}_test"], end, {})
+
+
 def check(package: Package, preset: str, args: argparse.Namespace, end: float | None) -> tuple[bool, str]:
     """Builds and runs the tests of a package. Returns whether they failed, and a summary."""
     build = pathlib.Path("build", preset)
     if preset == "tsan" and re.match(args.library_tests, f"{package.name}."):
         # TSan does not see the locks of gRPC and RocksDB, so some runs report races that are none.
         return False, "left to make tsan: its tests use threads of gRPC or RocksDB"
-    steps = [] if (build / "build.ninja").exists() else [["cmake", "--preset", preset]]
-    for step in [*steps, ["ninja", "-C", str(build), "-j", args.j, f"{package.name}_test"]]:
-        code, output = run(step, end, {})
-        if code is None:
-            return False, "left out: the time is over"
-        if code:
-            return True, f"the build failed\n{output}"
+    code, output = compile_tests(package, preset, args.j, end)
+    if code is None:
+        return False, "left out: the time is over"
+    if code:
+        return True, f"the build failed\n{output}"
     code, output = run(["ctest", "--test-dir", str(build / package.folder), "-j", args.j, "-R", rf"^{package.name}\.",
                         "--output-on-failure", "--no-tests=error"], end, {"LSAN_OPTIONS": args.lsan_options})
     if found_fault(code, output):
@@ -113,9 +120,14 @@ def main() -> int:
     args = parser.parse_args()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
 
-    end = time.monotonic() + args.seconds if args.seconds else None
     packages = changed_packages(args.since)
     print(f"sanitize: {len(packages)} packages with unit tests changed", flush=True)
+    if packages:
+        # A cold build could use up the time before any test has run.
+        code, output = compile_tests(packages[0], "fuzz", args.j, None)
+        if code:
+            sys.exit(f"sanitize: the build failed\n{output}")
+    end = time.monotonic() + args.seconds if args.seconds else None
     failures, left = 0, []
     for index, package in enumerate(packages):
         if 0 < args.packages <= index or (end and time.monotonic() >= end):
@@ -123,7 +135,7 @@ def main() -> int:
             continue
         for preset in presets(package):
             start = time.monotonic()
-            failed, summary = check(package, preset, args, None if (index, preset) == (0, "fuzz") else end)
+            failed, summary = check(package, preset, args, end)
             failures += failed
             print(f"sanitize: {package.name}, {SANITIZERS[preset]}, {time.monotonic() - start:.0f} s: {summary}", flush=True)
     if left:
