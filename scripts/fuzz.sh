@@ -2,7 +2,7 @@
 # Runs every fuzz target of BUILD_DIR for SECONDS each, JOBS at a time. A finding fails the run, and its input stays there.
 #
 # They begin with the inputs in CORPUS_DIR/TARGET.base64, one a line, which ctest plays too, and with those of earlier runs.
-# In the end the fewest that cover as much stay in BUILD_DIR; KEEP=1 writes them to CORPUS_DIR.
+# New inputs stay in BUILD_DIR. KEEP=1 writes the fewest that cover as much to CORPUS_DIR.
 set -euo pipefail
 
 build=$1 seconds=$2 jobs=$3 corpora=$4
@@ -24,16 +24,18 @@ pack() {
 
 # fuzz TARGET CORPUS KEPT: its inputs of findings are left in the build directory.
 fuzz() {
-  local options=(-timeout=10 -rss_limit_mb=2048 "-artifact_prefix=$build/$(basename "$1")-")
-  mkdir -p "$2" &&
-    { [ ! -e "$3" ] || unpack "$3" "$2"; } &&
-    "$1" "${options[@]}" -max_total_time="$seconds" -print_final_stats=1 "$2" &&
-    rm -rf "$2.reduced" &&
+  # Most packages are not optimized here, so an input gets a minute. Naming each new function would take seconds of a short run.
+  local options=(-timeout=60 -print_funcs=0 -rss_limit_mb=2048 "-artifact_prefix=$build/$(basename "$1")-")
+  mkdir -p "$2" || return
+  if [ -e "$3" ]; then unpack "$3" "$2" || return; fi
+  "$1" "${options[@]}" -max_total_time="$seconds" -print_final_stats=1 "$2" || return
+  [ -n "${KEEP:-}" ] || return 0
+  rm -rf "$2.reduced" &&
     mkdir "$2.reduced" &&
     "$1" "${options[@]}" -set_cover_merge=1 "$2.reduced" "$2" &&
     rm -rf "$2" &&
     mv "$2.reduced" "$2" &&
-    { [ -z "${KEEP:-}" ] || pack "$2" "$3"; }
+    pack "$2" "$3"
 }
 
 report() {
