@@ -8,10 +8,10 @@ namespace kdb {
 
 std::array<uint8_t, 20> Sha1(std::string_view text) {
   // Fetching the algorithm takes longer than hashing a short script, so it is done only once.
-  static const EVP_MD* const algorithm = EVP_MD_fetch(nullptr, "SHA1", nullptr);
+  static const EVP_MD* const kAlgorithm = EVP_MD_fetch(nullptr, "SHA1", nullptr);
   std::array<uint8_t, 20> digest{};
   const int result =
-      EVP_Digest(text.data(), text.size(), digest.data(), nullptr, algorithm, nullptr);
+      EVP_Digest(text.data(), text.size(), digest.data(), nullptr, kAlgorithm, nullptr);
   KDB_CHECK(result == 1, "OpenSSL cannot compute SHA-1; check the providers in openssl.cnf");
   return digest;
 }
