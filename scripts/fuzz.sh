@@ -28,7 +28,10 @@ fuzz() {
   local options=(-timeout=60 -print_funcs=0 -rss_limit_mb=2048 "-artifact_prefix=$build/$(basename "$1")-")
   mkdir -p "$2" || return
   if [ -e "$3" ]; then unpack "$3" "$2" || return; fi
-  "$1" "${options[@]}" -max_total_time="$seconds" -print_final_stats=1 "$2" || return
+  # libFuzzer counts the replay of the corpus as part of its time, which can leave none for new inputs.
+  local start=$SECONDS
+  "$1" "${options[@]}" -runs=0 "$2" || return
+  "$1" "${options[@]}" -max_total_time=$((SECONDS - start + seconds)) -print_final_stats=1 "$2" || return
   [ -n "${KEEP:-}" ] || return 0
   rm -rf "$2.reduced" &&
     mkdir "$2.reduced" &&
@@ -43,7 +46,7 @@ report() {
   name=$(basename "$1")
   log="$build/$name.log"
   if fuzz "$1" "$build/corpus/$name" "$corpora/$name.base64" >"$log" 2>&1; then
-    echo "fuzz: $name: $(grep '^Done' "$log")"
+    echo "fuzz: $name: $(grep '^Done' "$log" | tail -n 1)"
   else
     tail -n 100 "$log"
     echo "fuzz: $name failed: the input of a finding is in $build, all that was said in $log" >&2
