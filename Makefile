@@ -101,7 +101,7 @@ define run_tests
 endef
 
 ##@ Test
-test: quick-test-deps  ## about ten minutes: unit tests, a sample of the simulation, and a process test for each main promise
+test: quick-test-deps  ## the quick suite: unit tests, a sample of the simulation, and a process test for each main promise
 	$(call build_preset,release,quick_programs)
 	$(call run_tests,-L 'unit|quick')
 
