@@ -1,5 +1,6 @@
 // Fuzzes the texts in Kubernetes objects; the API server checks the types of their fields. Each
-// parser gets the whole input: as a quantity, as a field of a KDBCluster, and as a pod's name.
+// parser gets the whole input: as a quantity, as a field of a KDBCluster, as a pod's name, and as
+// a pod's metrics.
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -8,6 +9,7 @@
 
 #include "operator/api/cluster.h"
 #include "operator/api/rescue.h"
+#include "operator/resources/metrics_text.h"
 #include "operator/resources/names.h"
 #include "operator/resources/quantity.h"
 #include "pkg/base/check.h"
@@ -52,6 +54,16 @@ void FuzzPodName(const std::string& input) {
   KDB_CHECK(groups <= 1, "{} is in two groups", input);
 }
 
+void FuzzMetrics(const std::string& input) {
+  constexpr double kLimit = 1e11;
+  for (const char* series : {"lag", "phase{phase=\"loading\"}"}) {
+    const std::optional<double> sample = SampleOf(input, series, kLimit);
+    KDB_CHECK(!sample || (*sample >= 0 && *sample < kLimit));
+    KDB_CHECK(SampleOf("lag_bytes 1\n" + input + "\nphase 2", series, kLimit) == sample,
+              "other series changed the sample");
+  }
+}
+
 }  // namespace
 }  // namespace kdb::resources
 
@@ -60,5 +72,6 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   kdb::resources::FuzzQuantity(input);
   kdb::resources::FuzzFields(input);
   kdb::resources::FuzzPodName(input);
+  kdb::resources::FuzzMetrics(input);
   return 0;
 }

@@ -7,13 +7,12 @@
 #include <string_view>
 #include <utility>
 
-#include "absl/strings/numbers.h"
 #include "operator/resources/backup.h"
+#include "operator/resources/metrics_text.h"
 #include "operator/tasks/diagnosis.h"
 #include "operator/tasks/jobs.h"
 #include "operator/tasks/pods.h"
 #include "operator/tasks/tasks.h"
-#include "pkg/base/text.h"
 #include "pkg/tls/certificate.h"
 
 namespace kdb::tasks {
@@ -84,13 +83,7 @@ void NoteJob(const Scope& scope, const kube::Json& job, BackupRecord* record) {
 // Returns 0 if the metric is missing or has no usable value.
 double SampleIn(std::string_view metrics, const std::string& suffix) {
   const std::string name = fmt::format("kdb_backup_{}", suffix);
-  for (const std::string_view line : LinesOf(metrics)) {
-    if (line.substr(0, line.find_first_of(" {")) != name) continue;
-    double value = 0;
-    const bool parsed = absl::SimpleAtod(std::string(line.substr(line.rfind(' ') + 1)), &value);
-    return parsed && value > 0 && value < kLargestSample ? value : 0;
-  }
-  return 0;
+  return resources::SampleOf(metrics, name, kLargestSample).value_or(0);
 }
 
 void NoteArchive(std::string_view metrics, BackupRecord* record) {

@@ -7,13 +7,12 @@
 #include <string_view>
 #include <utility>
 
-#include "absl/strings/numbers.h"
 #include "operator/resources/backup.h"
+#include "operator/resources/metrics_text.h"
 #include "operator/tasks/jobs.h"
 #include "operator/tasks/nodes.h"
 #include "operator/tasks/pods.h"
 #include "operator/tasks/tasks.h"
-#include "pkg/base/text.h"
 
 namespace kdb::tasks {
 namespace {
@@ -45,14 +44,8 @@ constexpr ImportPhase kImportPhases[] = {
 
 // Negative: the series is missing or has no usable value.
 double ImportFigure(std::string_view metrics, std::string_view series) {
-  const std::string start = fmt::format("kdb_import_{} ", series);
-  for (const std::string_view line : LinesOf(metrics)) {
-    if (!line.starts_with(start)) continue;
-    double value = 0;
-    const bool parsed = absl::SimpleAtod(std::string(line.substr(start.size())), &value);
-    return parsed && value < kLargestImportFigure ? value : -1;
-  }
-  return -1;
+  const std::string name = fmt::format("kdb_import_{}", series);
+  return resources::SampleOf(metrics, name, kLargestImportFigure).value_or(-1);
 }
 
 kube::Json InPhase(const char* phase, const std::string& message) {
