@@ -1,8 +1,10 @@
 // Fuzzes the texts that kdbctl reads. Each parser gets the whole input: as redis.conf, as arguments
-// or variables (one on each line), as a mount table, and as the value of a flag.
+// or variables (one on each line), as a mount table, as standalone.json, and as a flag's value.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
+#include <fstream>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -16,6 +18,7 @@
 #include "pkg/ctl/moves/rebalance_plan.h"
 #include "pkg/ctl/standalone/arguments.h"
 #include "pkg/ctl/standalone/directives.h"
+#include "pkg/ctl/standalone/directory.h"
 #include "pkg/ctl/standalone/image_variables.h"
 #include "pkg/ctl/standalone/volumes.h"
 #include "pkg/shard/database_limit.h"
@@ -29,13 +32,14 @@ namespace {
 
 using testing::Accepted;
 
-// An include would read the files of this machine, so the target never expands one.
+bool IsInclude(std::string_view line) {
+  const auto words = WordsOfLine(line);
+  return words.ok() && !words->empty() && absl::EqualsIgnoreCase(words->front(), "include");
+}
+
+// An include would read the files of this machine, so only FuzzIncludes expands one.
 bool HasInclude(const std::string& content) {
-  const std::vector<std::string_view> lines = LinesOf(TextOf(content).value_or(""));
-  return std::ranges::any_of(lines, [](std::string_view line) {
-    const auto words = WordsOfLine(line);
-    return words.ok() && !words->empty() && absl::EqualsIgnoreCase(words->front(), "include");
-  });
+  return std::ranges::any_of(LinesOf(TextOf(content).value_or("")), IsInclude);
 }
 
 void CheckOptions(const StandaloneOptions& options) {
@@ -55,6 +59,55 @@ void FuzzRedisConf(const std::string& input) {
   CheckOptions(*options);
   KDB_CHECK(options->password == password);
   for (const std::string& note : options->notes) KDB_CHECK(!absl::StrContains(note, password));
+}
+
+// The line's last byte chooses one of `files`. A star in the line makes the path a pattern.
+std::string RedirectInclude(std::string_view line, const std::deque<testing::UnnamedFile>& files) {
+  if (!IsInclude(line)) return std::string(line);
+  std::string path = files[static_cast<uint8_t>(line.back()) % files.size()].path();
+  if (line.find('*') != line.npos) path.insert(path.size() - 1, "[").append("]");
+  return "include " + path;
+}
+
+// Form feeds divide the input into up to four files, which can include only each other.
+void FuzzIncludes(const std::string& input) {
+  if (!HasInclude(input)) return;
+  const std::vector<std::string> parts = absl::StrSplit(input, absl::MaxSplits('\f', 3));
+  std::deque<testing::UnnamedFile> files;
+  while (files.size() < parts.size()) files.emplace_back("");
+  for (size_t i = 0; i < parts.size(); ++i) {
+    std::ofstream file(files[i].path());
+    file << "port 1\n";  // after this line, a byte-order mark cannot hide an include
+    for (const std::string_view line : LinesOf(parts[i])) {
+      file << RedirectInclude(line, files) << '\n';
+    }
+    KDB_CHECK(file.flush().good());
+  }
+  std::vector<std::string> notes;
+  const auto all = ExpandIncludes({{.name = "include", .values = {files[0].path()}}}, "", &notes);
+  if (!Accepted(all)) return;
+  KDB_CHECK(all->at(0).name == "port");
+  for (const Directive& each : *all) {
+    KDB_CHECK(each.name != "include" && !each.values.empty() && !each.origin.empty());
+  }
+}
+
+// A start rewrites an accepted file, and the rewritten file has the same state.
+void FuzzStandaloneJson(const std::string& input) {
+  MemoryFileSystem disk;
+  for (const char* server : {"meta", "kv"}) {
+    for (const char* part : {"birth", "log_created", "log"}) {
+      KDB_CHECK(CreateDirs(disk, fmt::format("d/{}/{}", server, part)).ok());
+    }
+  }
+  KDB_CHECK(WriteFileDurably(disk, "d/standalone.json", input).ok());
+  auto dir = StandaloneDir::Claim(disk, "d", "0.9.0");
+  if (!Accepted(dir)) return;
+  const StandaloneState before = dir->state();
+  KDB_CHECK(dir->Begin(before.internal_port).ok());
+  const StandaloneState after = StandaloneDir::OfRunning(disk, "d").value();
+  KDB_CHECK(after.formed == before.formed && after.internal_port == before.internal_port);
+  KDB_CHECK(!before.formed || disk.Exists("d/kv/log").value(), "a start removed data");
 }
 
 void FuzzQuotes(const std::string& input) {
@@ -129,6 +182,8 @@ void FuzzFlagValues(const std::string& input) {
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const std::string input(reinterpret_cast<const char*>(data), size);
   kdb::ctl::FuzzRedisConf(input);
+  kdb::ctl::FuzzIncludes(input);
+  kdb::ctl::FuzzStandaloneJson(input);
   kdb::ctl::FuzzQuotes(input);
   kdb::ctl::FuzzArguments(input);
   kdb::ctl::FuzzImageVariables(input);
