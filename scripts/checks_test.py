@@ -128,6 +128,16 @@ class SanitizeTest(Repository):
             self.write(f"pkg/{name}/part/a.h", text)
             self.assertEqual(sanitize_changed.presets(sanitize_changed.Package(name, pathlib.Path("pkg", name))), presets)
 
+    def test_tsan_comes_after_asan_of_all_packages(self):
+        self.write("a/a.h", "std::thread")
+        self.write("b/b.h", "")
+        a, b = (sanitize_changed.Package(name, pathlib.Path(name)) for name in "ab")
+        self.assertEqual(sanitize_changed.plan([a, b]), [(a, "fuzz"), (b, "fuzz"), (a, "tsan")])
+
+    def test_a_slow_package_leaves_time_for_the_others(self):
+        for seconds_left, runs_left, seconds in ((300, 20, 60), (300, 2, 150), (200, 1, 200), (10, 20, 10)):
+            self.assertEqual(sanitize_changed.share(300, seconds_left, runs_left), seconds)
+
 
 class SkippedTest(unittest.TestCase):
     def test_skipped_cases_of_each_runner_come_by_reason(self):
@@ -148,6 +158,10 @@ test_two (__main__.TidyTest.test_two) ... skipped 'needs clang-tidy'
 """
         self.assertEqual(skipped.report(log), ["skipped 2 in exec, process.follow: Redis 7.4 is missing",
                                                "skipped 2 in scripts.checks_test: needs clang-tidy"])
+
+    def test_a_script_names_the_part_that_it_skipped(self):
+        log = "1/1 Test: manifests.up_to_date\nmanifests: skipped: helm is missing\n"
+        self.assertEqual(skipped.report(log), ["skipped 1 in manifests.up_to_date: helm is missing"])
 
 
 class AffectsTest(Repository):

@@ -166,7 +166,7 @@ def main() -> int:
     if helm:
         problems += update({OPERATOR: operator_manifest(helm)}, check)
     else:
-        print(f"manifests: no helm on this machine: {OPERATOR} gets only the version", file=sys.stderr)
+        print(f"manifests: skipped: helm is missing, so {OPERATOR} gets only the version", file=sys.stderr)
 
     values = yaml.safe_load((CLUSTER_CHART / "values.yaml").read_text())
     problems += [f"{CLUSTER_CHART}/values.yaml: {problem}" for problem in wrong_defaults(spec, values)]

@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 """Runs the unit tests of the packages that changed under ASan, UBSan and TSan; `make sanitize-changed` calls it.
 
-The package with the most changed lines comes first, and the time counts once it is built. Whatever a limit leaves out is named,
-and is no failure: `make sanitize` and `make tsan` run all tests.
+The package with the most changed lines comes first, and the time counts once the first three are built. No package's tests may use
+up the time. TSan needs a build of its own, so it comes last. Whatever a limit leaves out is named, and is no failure: `make sanitize`
+and `make tsan` run all tests.
 """
 
 import argparse
@@ -17,6 +18,8 @@ import sys
 import time
 
 SANITIZERS = {"fuzz": "ASan and UBSan", "tsan": "TSan"}  # by preset
+BUILT_FIRST = 3  # packages
+MOST_SHARES = 5  # of the time
 PACKAGE = re.compile(r"^kdb_package\((\w+)([^)]*)\)", re.MULTILINE)
 RENAMED = re.compile(r"\{[^{}]* => ([^{}]*)\}")  # git writes pkg/{old => new}/file
 FAILED = re.compile(r"^ *\d+/\d+ Test +#\d+: .*\*\*\*(?!Skipped)", re.MULTILINE)
@@ -82,6 +85,16 @@ def presets(package: Package) -> list[str]:
     return ["fuzz", "tsan"] if any(THREADS.search(path.read_text()) for path in sources) else ["fuzz"]
 
 
+def plan(packages: list[Package]) -> list[tuple[Package, str]]:
+    """Returns each run's package and preset, in the order of the runs."""
+    return [(package, preset) for preset in SANITIZERS for package in packages if preset in presets(package)]
+
+
+def share(seconds: float, seconds_left: float, runs_left: int) -> float:
+    """Returns how many seconds the tests of the next run may take."""
+    return min(seconds_left, max(seconds / MOST_SHARES, seconds_left / runs_left))
+
+
 def compile_tests(package: Package, preset: str, jobs: str, end: float | None) -> tuple[int | None, str]:
     build = pathlib.Path("build", preset)
     if not (build / "build.ninja").exists():
@@ -91,7 +104,7 @@ def compile_tests(package: Package, preset: str, jobs: str, end: float | None) -
     return run(["ninja", "-C", str(build), "-j", jobs, f"{package.name}_test"], end, {})
 
 
-def check(package: Package, preset: str, args: argparse.Namespace, end: float | None) -> tuple[bool, str]:
+def check(package: Package, preset: str, args: argparse.Namespace, end: float | None, runs_left: int) -> tuple[bool, str]:
     """Builds and runs the tests of a package. Returns whether they failed, and a summary."""
     build = pathlib.Path("build", preset)
     if preset == "tsan" and re.match(args.library_tests, f"{package.name}."):
@@ -102,11 +115,14 @@ def check(package: Package, preset: str, args: argparse.Namespace, end: float | 
         return False, "left out: the time is over"
     if code:
         return True, f"the build failed\n{output}"
+    if end:
+        now = time.monotonic()
+        end = now + share(args.seconds, end - now, runs_left)
     code, output = run(["ctest", "--test-dir", str(build / package.folder), "-j", args.j, "-R", rf"^{package.name}\.",
                         "--output-on-failure", "--no-tests=error"], end, {"LSAN_OPTIONS": args.lsan_options})
     if found_fault(code, output):
         return True, f"failed\n{output}"
-    return False, "stopped without a finding: the time is over" if code is None else "passed"
+    return False, "stopped without a finding: its share of the time is over" if code is None else "passed"
 
 
 def main() -> int:
@@ -122,24 +138,24 @@ def main() -> int:
 
     packages = changed_packages(args.since)
     print(f"sanitize: {len(packages)} packages with unit tests changed", flush=True)
-    if packages:
+    chosen = packages[:args.packages or None]
+    for package in chosen[:BUILT_FIRST]:
         # A cold build could use up the time before any test has run.
-        code, output = compile_tests(packages[0], "fuzz", args.j, None)
+        code, output = compile_tests(package, "fuzz", args.j, None)
         if code:
             sys.exit(f"sanitize: the build failed\n{output}")
     end = time.monotonic() + args.seconds if args.seconds else None
-    failures, left = 0, []
-    for index, package in enumerate(packages):
-        if 0 < args.packages <= index or (end and time.monotonic() >= end):
-            left.append(package.name)
-            continue
-        for preset in presets(package):
-            start = time.monotonic()
-            failed, summary = check(package, preset, args, end)
-            failures += failed
-            print(f"sanitize: {package.name}, {SANITIZERS[preset]}, {time.monotonic() - start:.0f} s: {summary}", flush=True)
-    if left:
-        print(f"sanitize: left out by the limits: {' '.join(left)}")
+    failures, runs = 0, plan(chosen)
+    while runs and not (end and time.monotonic() >= end):
+        package, preset = runs.pop(0)
+        start = time.monotonic()
+        failed, summary = check(package, preset, args, end, len(runs) + 1)
+        failures += failed
+        print(f"sanitize: {package.name}, {SANITIZERS[preset]}, {time.monotonic() - start:.0f} s: {summary}", flush=True)
+    runs += plan(packages[len(chosen):])
+    for preset, sanitizer in SANITIZERS.items():
+        if left := [package.name for package, its_preset in runs if its_preset == preset]:
+            print(f"sanitize: {sanitizer}: left out by the limits: {' '.join(left)}")
     return 1 if failures else 0
 
 

@@ -7,8 +7,8 @@ import re
 import sys
 
 TEST = re.compile(r"^\d+/\d+ Test: (\S+?)(?:\.\d+_of_\d+)?$", re.MULTILINE)
-# A reason as GoogleTest, a process test and Python's unittest print it.
-REASON = re.compile(r""": Skipped\n(.*)|"verdict": "skipped: (.*)",|\.\.\. skipped ['"](.*)['"]""")
+# A reason as GoogleTest, a process test, a script and Python's unittest print it.
+REASON = re.compile(r""": Skipped\n(.*)|"verdict": "skipped: (.*)",|\n\w+: skipped: (.*)|\.\.\. skipped ['"](.*)['"]""")
 
 
 def report(log: str) -> list[str]:
