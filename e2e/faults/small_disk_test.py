@@ -16,6 +16,10 @@ BYTES_AT_ONCE = 1 << 20
 PATIENCE_S = 40
 
 
+class OnItsOwnDisk(Standalone):
+    DISK_FLAGS = ()
+
+
 def fill(test: Test, client: Client, value_bytes: int, least_bytes: int = 0) -> list[str]:
     """Writes until a command gets -OOM, but waits for room for `least_bytes`. Returns the keys that were acknowledged."""
     keys: list[str] = []
@@ -45,7 +49,7 @@ def small_disk(test: Test) -> None:
     volume = test.work / "volume"
     volume.mkdir()
     namespaces.mount("-t", "tmpfs", "-o", f"size={test.args.mib}m", "kdb-test", str(volume))
-    with Standalone(test, "volume/data", free_ports(1)) as node, node.client() as client:
+    with OnItsOwnDisk(test, "volume/data", free_ports(1)) as node, node.client() as client:
         servers = node.servers()
         # RocksDB keeps the first kind in its tables, and the second in files of their own.
         for value_bytes in (4000, 50_000):

@@ -20,7 +20,7 @@ def peak_mib(pid: int) -> float:
 
 
 def small_memory(test: Test) -> None:
-    flags = ("--kv-flag=--disk-warn=100", "--kv-flag=--disk-full=100", "--proxy-flag=--deadline=60s")
+    flags = ["--proxy-flag=--deadline=60s"]
     with Standalone(test, "data", free_ports(1), *flags, env={"KDB_MEMORY_LIMIT": f"{LIMIT_MIB}MiB"}) as node, node.client() as client:
         servers = node.servers()
         page = test.random.randbytes(512 << 10)

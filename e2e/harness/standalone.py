@@ -20,6 +20,7 @@ class Standalone:
     """A context manager. The servers die with the supervisor."""
 
     CHOOSES_PORTS = False  # otherwise its servers get ports that this test has reserved
+    DISK_FLAGS: tuple[str, ...] = ("--kv-flag=--disk-warn=100", "--kv-flag=--disk-full=100")  # this machine's disk may be nearly full
 
     def __init__(self, test, name, port, *args, env=None, conf=None):
         self.test, self.dir, self.port = test, test.work / name, port
@@ -27,7 +28,8 @@ class Standalone:
         own = {key: value for key, value in os.environ.items() if not key.startswith(("KDB_PASSWORD", "KDB_BIND"))}
         if not self.CHOOSES_PORTS:
             own["KDB_INTERNAL_PORT"] = str(_reserved_port())
-        command = [test.build / "bin/kdbctl", "standalone", *([conf] if conf else []), "--dir", self.dir, "--port", str(port), *args]
+        command = [test.build / "bin/kdbctl", "standalone", *([conf] if conf else []), "--dir", self.dir, "--port", str(port),
+                   *self.DISK_FLAGS, *args]
         with open(self.log, "wb") as log:
             self.process = subprocess.Popen(command, env=own | (env or {}), stdin=subprocess.DEVNULL, stdout=log, stderr=log,
                                             preexec_fn=die_with_parent)

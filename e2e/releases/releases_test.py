@@ -42,7 +42,7 @@ class Servers:
 
     def start_kv(self, name):
         self._start(name, "--listen", self.addresses[name], "--data-dir", self.dir / name, "--meta", self.addresses["meta"],
-                    *SHARED_DISK, *SMALL_SEGMENTS)
+                    "--disk-warn=100", "--disk-full=100", *SHARED_DISK, *SMALL_SEGMENTS)
 
     def _start(self, name, *flags):
         kind = name.partition("-")[0]

@@ -211,7 +211,7 @@ MetaProcess::MetaProcess(const std::string& dir, uint32_t known_level) : fs_(New
   options_.listen.address = "127.0.0.1:0";
   options_.admin_listen = "127.0.0.1:0";
   options_.member.raft.tick = std::chrono::milliseconds(20);
-  options_.member.raft.disk.min_free_bytes = 0;
+  options_.member.raft.disk = {.warn_percent = 100, .full_percent = 100, .min_free_bytes = 0};
   options_.reconciler.interval = std::chrono::milliseconds(100);
   options_.reconciler.retry = std::chrono::milliseconds(20);
   Start();

@@ -170,8 +170,8 @@ TEST_F(ListenerTest, AConnectionThatSaysNothingIsClosed) {
 TEST_F(ListenerTest, TheSlowestMakeRoomForNewOnes) {
   rlimit limit{};
   ASSERT_EQ(::getrlimit(RLIMIT_NOFILE, &limit), 0);
-  limit.rlim_cur = std::min<rlim_t>(limit.rlim_max, 8'192);  // both ends of each are here
-  ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &limit), 0);
+  limit.rlim_cur = std::max<rlim_t>(limit.rlim_cur, 2'200);  // both ends of each are here
+  if (::setrlimit(RLIMIT_NOFILE, &limit) != 0) GTEST_SKIP() << "needs ulimit -n " << limit.rlim_cur;
   Served served(loop_,
                 {.address = "", .services = {}, .others = {}, .on_event = events_.Counter()});
   RawSocket first;

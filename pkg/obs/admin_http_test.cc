@@ -4,9 +4,11 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <netinet/in.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <atomic>
 #include <cerrno>
 #include <deque>
@@ -148,6 +150,11 @@ TEST_F(AdminHttpTest, AnswersWhileOthersSayNothingOrHalfARequestOrDoNotRead) {
 }
 
 TEST_F(AdminHttpTest, ClosesWhoIsIdleForLongestWhenThereAreTooMany) {
+  rlimit limit{};
+  ASSERT_EQ(::getrlimit(RLIMIT_NOFILE, &limit), 0);
+  // Both ends of each connection are in this process.
+  limit.rlim_cur = std::max<rlim_t>(limit.rlim_cur, 2 * AdminHttp::kMaxConnections + 64);
+  if (::setrlimit(RLIMIT_NOFILE, &limit) != 0) GTEST_SKIP() << "needs ulimit -n " << limit.rlim_cur;
   const std::string request = "GET /livez HTTP/1.1\r\nHost: a\r\n\r\n";
   const int port = Serve("127.0.0.1:0");
   std::deque<Client> clients;

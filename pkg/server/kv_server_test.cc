@@ -115,6 +115,8 @@ class KvServerTest : public ::testing::Test {
     options.member.data_dir = dir_ / "kv";
     options.listen.address = options.admin_listen = "127.0.0.1:0";
     options.meta_seeds = meta_seeds;
+    // The disk of this machine may be nearly full.
+    options.member.raft.disk = {.warn_percent = 100, .full_percent = 100};
     return options;
   }
   // Anew, if it ran.
