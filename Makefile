@@ -96,8 +96,8 @@ test-deps: deps client-test-deps  ## everything: also pip, npm, Maven, Sidekiq, 
 
 # Runs the tests that the options of ctest select, and then says why any were skipped.
 define run_tests
-	@$(CTEST) --test-dir build/release -j $(TEST_JOBS) $(1)
-	@scripts/skipped.py build/release/Testing/Temporary/LastTest.log
+	@$(CTEST) --test-dir build/release -j $(TEST_JOBS) $(1) && status=0 || status=$$?; \
+	  scripts/skipped.py build/release/Testing/Temporary/LastTest.log; exit $$status
 endef
 
 ##@ Test
@@ -198,29 +198,31 @@ lint: deps  ## clang-format, clang-tidy, shellcheck, pyflakes, layering; SINCE=R
 	$(call build_preset,lint,generated tidy_scope)
 	@SINCE=$(SINCE) scripts/lint.sh build/lint $(JOBS)
 
+# Clang 14's sanitizers crash at start if vm.mmap_rnd_bits is 32, as on Ubuntu 24.04. A container may forbid setarch.
+NO_ASLR = $(shell setarch -R true 2>/dev/null && echo setarch -R)
 # The defaults, 256 MiB of freed memory and 30 frames for each allocation, make the simulation take 50 % longer.
 sanitize sanitize-changed: export ASAN_OPTIONS ?= quarantine_size_mb=32:malloc_context_size=6
 LSAN := print_suppressions=0 suppressions=$(CURDIR)/cmake/lsan.supp
 sanitize: test-deps  ## all tests under ASan and UBSan
 	$(call build_preset,asan)
-	@LSAN_OPTIONS='$(LSAN)' $(CTEST) --test-dir build/asan -j $(JOBS)
+	@LSAN_OPTIONS='$(LSAN)' $(NO_ASLR) $(CTEST) --test-dir build/asan -j $(JOBS)
 
 # There TSan ignores what libraries do that are not instrumented, else it reports what gRPC and RocksDB do among
 # themselves. It then misses what the standard library's compiled part does with our strings: all other tests run without.
 LIBRARY_TESTS := ^(ctl|member|meta|operator_tasks|proxy|rocks|rpc|server|testing_rocks)\.
 tsan: deps  ## unit and simulation tests, and the process tests of blocking, limits and order, under TSan
 	$(call build_preset,tsan)
-	@$(CTEST) --test-dir build/tsan -j $(JOBS) -L 'unit|sim' -E '$(LIBRARY_TESTS)'
+	@$(NO_ASLR) $(CTEST) --test-dir build/tsan -j $(JOBS) -L 'unit|sim' -E '$(LIBRARY_TESTS)'
 	@TSAN_OPTIONS='ignore_noninstrumented_modules=1 suppressions=$(CURDIR)/cmake/tsan.supp' \
-	  $(CTEST) --test-dir build/tsan -j $(JOBS) -R '$(LIBRARY_TESTS)|^process\.(blocking|limits|order)$$'
+	  $(NO_ASLR) $(CTEST) --test-dir build/tsan -j $(JOBS) -R '$(LIBRARY_TESTS)|^process\.(blocking|limits|order)$$'
 
 sanitize-changed: deps  ## unit tests of the packages that changed after SINCE (HEAD), under ASan, UBSan and TSan; limits: SANITIZE_PACKAGES, SANITIZE_SECONDS
-	@scripts/sanitize_changed.py $(or $(SINCE),HEAD) -j $(JOBS) --packages $(SANITIZE_PACKAGES) --seconds $(SANITIZE_SECONDS) \
+	@$(NO_ASLR) scripts/sanitize_changed.py $(or $(SINCE),HEAD) -j $(JOBS) --packages $(SANITIZE_PACKAGES) --seconds $(SANITIZE_SECONDS) \
 	  --lsan-options '$(LSAN)' --library-tests '$(LIBRARY_TESTS)'
 
 fuzz: deps  ## every fuzz target for FUZZ_SECONDS (60) seconds each; KEEP=1 keeps what covers more for all later runs
 	$(call build_preset,fuzz)
-	@KEEP=$(KEEP) scripts/fuzz.sh build/fuzz $(FUZZ_SECONDS) $(JOBS) pkg/testing/fuzz/corpus
+	@KEEP=$(KEEP) $(NO_ASLR) scripts/fuzz.sh build/fuzz $(FUZZ_SECONDS) $(JOBS) pkg/testing/fuzz/corpus
 
 ##@ Long runs
 SIM := build/release/bin/kdb-sim run --known pkg/testing/sim/seeds.txt --keep $(if $(FIRST),--first $(FIRST))
