@@ -22,6 +22,7 @@ constexpr char kStandaloneJson[] = "/standalone.json";
 constexpr char kStandaloneLock[] = "/standalone.lock";
 constexpr uint64_t kStandaloneFormat = 1;
 constexpr const char* kServerDirs[] = {"/meta", "/kv"};
+constexpr uint64_t kHighestStoredPort = 65'475;  // above it, the other internal ports would wrap
 constexpr int kMostSetAside = 100;
 constexpr char kNewStandaloneJson[] =
     R"({"format": 1, "release": "", "formed": true, "internal_port": 0})";
@@ -55,6 +56,7 @@ absl::StatusOr<std::optional<StandaloneState>> ReadStandaloneState(FileSystem& f
     return Unusable(dir + kStandaloneJson,
                     fmt::format("is damaged: replace its content with {}", kNewStandaloneJson));
   }
+  if (json["internal_port"].get<uint64_t>() > kHighestStoredPort) json["internal_port"] = 0;
   return StandaloneState{.release = json["release"].get<std::string>(),
                          .formed = json["formed"].get<bool>(),
                          .importing = json["importing"] == true,

@@ -158,6 +158,11 @@ TEST_F(StandaloneDirTest, OpensInNewerReleasesButNotInOlderOnes) {
   EXPECT_THAT(Refusal(), HasSubstr("a newer release"));
 }
 
+TEST_F(StandaloneDirTest, ForgetsAPortThatIsTooHigh) {
+  Put("d/standalone.json", R"({"release": "", "formed": false, "internal_port": 65558})");
+  EXPECT_EQ(StandaloneDir::Claim(fs_, "d", "0.4.0").value().state().internal_port, 0);
+}
+
 TEST_F(StandaloneDirTest, NamesDamage) {
   RunOnce("0.4.0");
   ASSERT_TRUE(RemoveTree(fs_, "d/kv/log").ok());
