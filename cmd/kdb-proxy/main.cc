@@ -64,6 +64,7 @@ void AddSettings(config::Settings& s, Flags* f) {
       "Commands that no user may run, even in transactions and scripts, comma-separated, as in "
       "FLUSHALL,FLUSHDB. Clients get -NOPERM",
       [](const std::string& text) { return acl::ParseDisabledCommands(text).status(); });
+  s.AcceptVariable("disable-commands");
   process::AddClientTlsSettings(s, &f->client_tls);
   process::AddTlsSettings(s, &f->tls);
   s.AddDuration("deadline", &f->proxy.deadline,

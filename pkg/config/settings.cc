@@ -5,11 +5,14 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
+#include <cstdlib>
 #include <iostream>
 #include <map>
 #include <span>
 #include <utility>
 
+#include "absl/strings/ascii.h"
+#include "pkg/base/check.h"
 #include "pkg/base/damage.h"
 #include "pkg/base/nearest_name.h"
 #include "pkg/base/size_text.h"
@@ -29,6 +32,7 @@ struct Settings::Setting {
   Kind kind;
   std::vector<std::string> from_flags;
   CLI::Option* option = nullptr;
+  std::string variable = {};  // empty: the environment cannot give this setting
 
   const char* ValueName() const {
     if (kind == Kind::kNumber) return "N";
@@ -234,6 +238,28 @@ void Settings::AddDuration(const std::string& name, std::chrono::milliseconds* v
       Kind::kDuration);
 }
 
+void Settings::AddDelay(const std::string& name, std::optional<std::chrono::milliseconds>* value,
+                        const std::string& help) {
+  AddSetting(
+      name, help, [value] { return value->has_value() ? FormatDuration(**value) : "never"; },
+      [value](const auto& v) {
+        KDB_ASSIGN_OR_RETURN(*value, ParseDelay(v.back()));
+        return absl::OkStatus();
+      },
+      Kind::kDuration);
+}
+
+void Settings::AcceptVariable(const std::string& name) {
+  const auto found = std::ranges::find(settings_, name, &Setting::name);
+  KDB_CHECK(found != settings_.end(), "a variable needs a setting");
+  Setting& setting = **found;
+  setting.variable = "KDB_" + absl::AsciiStrToUpper(name);
+  std::ranges::replace(setting.variable, '-', '_');
+  // The default stays at the end of the help.
+  const size_t end = setting.help.ends_with(']') ? setting.help.rfind(" [") : setting.help.size();
+  setting.help.insert(end, fmt::format(" (env {})", setting.variable));
+}
+
 absl::StatusOr<Settings::Outcome> Settings::Parse(int argc, const char* const* argv) {
   CLI::App app(description_, program_);
   app.set_version_flag("--version", fmt::format("{} {}", program_, version_));
@@ -271,6 +297,7 @@ absl::StatusOr<Settings::Outcome> Settings::Parse(int argc, const char* const* a
   } catch (const CLI::Error& error) {
     return absl::InvalidArgumentError(ExplainError(app, error));
   }
+  KDB_RETURN_IF_ERROR(ParseVariables());
   if (!config_file.empty()) KDB_RETURN_IF_ERROR(ParseFile(config_file));
   for (const auto& setting : settings_) {
     if (setting->option->count() == 0) continue;
@@ -287,6 +314,16 @@ std::map<std::string, std::string> Settings::Values() const {
     if (!setting->help.empty()) values[setting->name] = setting->show();
   }
   return values;
+}
+
+absl::Status Settings::ParseVariables() {
+  for (const auto& setting : settings_) {
+    if (setting->variable.empty()) continue;
+    const char* value = std::getenv(setting->variable.c_str());  // NOLINT(concurrency-mt-unsafe)
+    if (value == nullptr || *value == '\0') continue;
+    KDB_RETURN_IF_ERROR(Set(*setting, {value}, setting->variable));
+  }
+  return absl::OkStatus();
 }
 
 absl::Status Settings::ParseFile(const std::string& path) {

@@ -8,6 +8,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -48,6 +49,14 @@ class Settings {
   void AddDuration(const std::string& name, std::chrono::milliseconds* value,
                    const std::string& help, std::chrono::milliseconds min,
                    std::chrono::milliseconds max);
+  // Takes the values of ParseDelay.
+  void AddDelay(const std::string& name, std::optional<std::chrono::milliseconds>* value,
+                const std::string& help);
+
+  // Lets a variable give a setting that was added: KDB_FINALIZE_AFTER for finalize-after. The file
+  // and the flag override the variable, and an empty variable counts as unset. Call this for every
+  // new setting: after a rollback, the old release ignores the variable but refuses the flag.
+  void AcceptVariable(const std::string& name);
 
   enum class Outcome { kRun, kExit };
   // kExit: --help or --version was asked for and printed to stdout. INVALID_ARGUMENT names the
@@ -64,6 +73,7 @@ class Settings {
   void AddSetting(const std::string& name, const std::string& help,
                   std::function<std::string()> show,
                   std::function<absl::Status(const std::vector<std::string>&)> set, Kind kind);
+  absl::Status ParseVariables();
   absl::Status ParseFile(const std::string& path);
   const Setting* Find(const std::string& name) const;
   absl::Status Set(const Setting& setting, const std::vector<std::string>& values,

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <cstdlib>
 #include <fstream>
 #include <utility>
 
@@ -298,6 +299,50 @@ TEST(AddressesTest, OfPeers) {
   for (const char* bad : {"", "h", ":1", "h:0", "h:00", "h:65536"}) {
     EXPECT_TRUE(absl::IsInvalidArgument(IsPeerAddress(bad))) << bad;
   }
+}
+
+class DelaySettingTest : public SettingsTest {
+ protected:
+  DelaySettingTest() { settings_.AddDelay("test-delay", &delay_, "delay"); }
+  ~DelaySettingTest() override { SetVariable(""); }
+
+  static void SetVariable(const char* value) {
+    ::setenv("KDB_TEST_DELAY", value, 1);  // NOLINT(concurrency-mt-unsafe)
+  }
+  // Returns the value, or the error.
+  std::string DelayOf(std::vector<const char*> args) {
+    const absl::Status status = Parse(std::move(args));
+    return status.ok() ? settings_.Values()["test-delay"] : status.ToString();
+  }
+
+  std::optional<std::chrono::milliseconds> delay_ = std::chrono::seconds(9);
+};
+
+TEST_F(DelaySettingTest, IsADurationOrNever) {
+  EXPECT_EQ(DelayOf({"--test-delay=0"}), "0s");
+  EXPECT_EQ(DelayOf({"--test-delay= Never"}), "never");
+  EXPECT_FALSE(delay_.has_value());
+  for (const char* bad : {"60", "off", "366d", ""}) {
+    EXPECT_THAT(DelayOf({"--test-delay", bad}), HasSubstr("write never, or a duration"));
+  }
+}
+
+TEST_F(DelaySettingTest, IgnoresAVariableThatIsEmptyOrNotAccepted) {
+  SetVariable("1s");
+  EXPECT_EQ(DelayOf({}), "9s");
+  settings_.AcceptVariable("test-delay");
+  SetVariable("");
+  EXPECT_EQ(DelayOf({}), "9s");
+}
+
+TEST_F(DelaySettingTest, TheFileAndTheFlagOverrideTheVariable) {
+  settings_.AcceptVariable("test-delay");
+  SetVariable("1s");
+  EXPECT_EQ(DelayOf({}), "1s");
+  EXPECT_EQ(DelayOf({"--config", WriteFile("test-delay: 2s").c_str()}), "2s");
+  EXPECT_EQ(DelayOf({"--test-delay=3s"}), "3s");
+  SetVariable("soon");
+  EXPECT_THAT(DelayOf({}), HasSubstr("KDB_TEST_DELAY: 'soon'"));
 }
 
 }  // namespace

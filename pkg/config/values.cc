@@ -148,6 +148,14 @@ absl::StatusOr<std::chrono::milliseconds> ParseDuration(std::string_view text) {
   return std::chrono::milliseconds(total);
 }
 
+absl::StatusOr<std::optional<std::chrono::milliseconds>> ParseDelay(std::string_view text) {
+  if (Lower(Clean(text)) == "never") return std::nullopt;
+  const absl::StatusOr<std::chrono::milliseconds> delay = ParseDuration(text);
+  if (delay.ok() && *delay <= std::chrono::days(365)) return std::optional(*delay);
+  return absl::InvalidArgumentError(fmt::format(
+      "'{}' is not a delay: write never, or a duration from 0s to 365d, as in 30m or 24h", text));
+}
+
 absl::StatusOr<std::string> ParseChoice(std::string_view text,
                                         const std::vector<std::string>& choices) {
   const std::string word = Lower(Clean(text));

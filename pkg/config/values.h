@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -21,6 +22,8 @@ absl::StatusOr<uint64_t> ParseNumber(std::string_view text);
 absl::StatusOr<uint64_t> ParsePercent(std::string_view text);
 // "50ms", "10 s", "1m30s", "1 hour"; a number without a unit only if it is 0.
 absl::StatusOr<std::chrono::milliseconds> ParseDuration(std::string_view text);
+// A duration of up to a year, or "never", which gives no value.
+absl::StatusOr<std::optional<std::chrono::milliseconds>> ParseDelay(std::string_view text);
 // The one of `choices` that is meant.
 absl::StatusOr<std::string> ParseChoice(std::string_view text,
                                         const std::vector<std::string>& choices);
