@@ -40,10 +40,14 @@ Directive OptionOf(const std::string& arg, size_t index) {
   return directive;
 }
 
-// A word that looks like no path may be a password, and so may the words after a space.
+// A word that looks like no path may be a password, and so may the words after a space. The name
+// of a directory that exists is no password.
 std::string ConfigFileName(const std::string& path) {
   if (path == "-") return "standard input";
-  const std::string word = path.substr(0, path.find(' '));
+  const std::string parent = path.substr(0, path.rfind('/') + 1);
+  std::error_code unknown;
+  const size_t safe = std::filesystem::is_directory(parent, unknown) ? parent.size() : 0;
+  const std::string word = path.substr(0, path.find(' ', safe));
   if (word.find('/') == word.npos && !word.ends_with(".conf")) return "the configuration file";
   return Printable(word) + (word == path ? "" : " ...");
 }

@@ -29,7 +29,10 @@ class RedisConfTest : public ::testing::Test {
     return ParseStandaloneArguments({.args = args, .in_image = true}, {});
   }
 
-  std::string dir_ = ::testing::TempDir() + "redis-conf-XXXXXX";
+  // Quotes a path below the directory for a line of the file.
+  std::string Quoted(const std::string& rest = "") const { return '"' + dir_ + rest + '"'; }
+
+  std::string dir_ = ::testing::TempDir() + "redis conf-XXXXXX";
 };
 
 TEST_F(RedisConfTest, IsReadAsPeopleSaveIt) {
@@ -58,25 +61,26 @@ TEST_F(RedisConfTest, ArgumentsWinOverIt) {
 }
 
 TEST_F(RedisConfTest, IncludesCountWhereTheyStand) {
-  const std::string include = "include " + Write("a.part", "port 1\nmaxclients 5") + "\n";
+  Write("a.part", "port 1\nmaxclients 5");
+  const std::string include = "include " + Quoted("/a.part") + "\n";
   Write("b.part", "port 2");
   EXPECT_EQ(Parse("port 3\n" + include)->port, 1);
   EXPECT_EQ(Parse(include + "port 3")->port, 3);
-  EXPECT_EQ(Parse("include " + dir_ + "/*.part")->port, 2);
-  EXPECT_EQ(Parse("include " + dir_ + "/*.none")->port, 6379);
+  EXPECT_EQ(Parse("include " + Quoted("/*.part"))->port, 2);
+  EXPECT_EQ(Parse("include " + Quoted("/*.none"))->port, 6379);
 }
 
 TEST_F(RedisConfTest, ARelativeIncludeBeginsAtTheDirectoryBeforeIt) {
   Write("secret.part", "requirepass x");
-  EXPECT_EQ(Parse("dir " + dir_ + "\ninclude *.part")->password, "x");
-  EXPECT_EQ(Parse("dir " + dir_ + "\ndir ./\ninclude secret.part")->password, "x");
+  EXPECT_EQ(Parse("dir " + Quoted() + "\ninclude *.part")->password, "x");
+  EXPECT_EQ(Parse("dir " + Quoted() + "\ndir ./\ninclude secret.part")->password, "x");
 }
 
 TEST_F(RedisConfTest, TheDirectoryOfAnIncludeIsNoPattern) {
   std::filesystem::create_directory(dir_ + "/app[1]");
   Write("app[1]/secret.part", "requirepass x");
-  EXPECT_EQ(Parse("dir " + dir_ + "/app[1]\ninclude *.part")->password, "x");
-  EXPECT_EQ(Parse("dir " + dir_ + "/app[1]\ninclude secret.part")->password, "x");
+  EXPECT_EQ(Parse("dir " + Quoted("/app[1]") + "\ninclude *.part")->password, "x");
+  EXPECT_EQ(Parse("dir " + Quoted("/app[1]") + "\ninclude secret.part")->password, "x");
 }
 
 TEST_F(RedisConfTest, TakesTheUserThatConfigRewriteMakesOfThePassword) {
@@ -91,7 +95,7 @@ TEST_F(RedisConfTest, TakesTheUserThatConfigRewriteMakesOfThePassword) {
 }
 
 TEST_F(RedisConfTest, ADirectoryInItsPlaceIsNamed) {
-  EXPECT_THAT(Parse("include " + dir_)->notes, Contains(HasSubstr("is a directory")));
+  EXPECT_THAT(Parse("include " + Quoted())->notes, Contains(HasSubstr("is a directory")));
 }
 
 TEST_F(RedisConfTest, FaultsNameTheLineButNoPassword) {
@@ -105,9 +109,9 @@ TEST_F(RedisConfTest, FaultsNameTheLineButNoPassword) {
       {"replicaof other 6379", "run a cluster"},
       {"port 6379 # usual", "redis.conf:1: a comment needs a line of its own"},
       {"colour blue", "redis.conf:1: colour is not an option"},
-      {"include " + dir_ + "/none.conf", "redis.conf:1: " + dir_ + "/none.conf: No such file"},
-      {"include " + dir_ + "/loop/*.conf", "cannot list"},
-      {"include " + dir_ + "/redis.conf", "includes itself"},
+      {"include " + Quoted("/none.conf"), "redis.conf:1: " + dir_ + "/none.conf: No such file"},
+      {"include " + Quoted("/loop/*.conf"), "cannot list"},
+      {"include " + Quoted("/redis.conf"), "includes itself"},
       {std::string("\xFF\xFEp\0o\0", 6), "UTF-16"},
       {std::string(2 << 20, '#'), "larger than 1024 KiB"}};
   for (const auto& [text, words] : cases) {
