@@ -15,6 +15,7 @@
 #include "pkg/base/size_text.h"
 #include "pkg/base/status.h"
 #include "pkg/base/text.h"
+#include "pkg/config/values.h"
 #include "pkg/ctl/limits/limit_text.h"
 #include "pkg/ctl/standalone/directives.h"
 #include "pkg/ctl/standalone/image_variables.h"
@@ -40,6 +41,10 @@ Options:
                         limit that affects stored keys
   --disable-commands LIST
                         Commands that no user may run, as in FLUSHALL,FLUSHDB
+                        (env KDB_DISABLE_COMMANDS)
+  --finalize-after DURATION
+                        How long a new release must run before the upgrade is finalized, which
+                        rules out a rollback; or never [1h] (env KDB_FINALIZE_AFTER)
   --log-level LEVEL     trace, debug, info, warn or error [info]
   --internal-port PORT  First loopback port of the internal servers (env KDB_INTERNAL_PORT)
   --binaries DIR        Directory of the server programs [kdbctl's directory]
@@ -114,6 +119,12 @@ absl::Status SetBind(const std::vector<std::string>& values, StandaloneOptions* 
   return absl::InvalidArgumentError("--bind needs an address, such as 127.0.0.1, or * for all");
 }
 
+absl::Status SetFinalizeAfter(std::string_view name, const std::string& value,
+                              StandaloneOptions* options) {
+  options->finalize_after = value;
+  return WithContext(name, config::ParseDelay(value).status());
+}
+
 constexpr uint32_t kHighestInternalPort = 65'400;  // the others follow it
 
 // The options that take one value. False: this is none of them.
@@ -149,6 +160,8 @@ absl::StatusOr<bool> ApplyValue(const std::string& name, const std::string& valu
       return absl::InvalidArgumentError("--notify-keyspace-events needs letters such as Ex or KEA");
     }
     o->key_events = value;
+  } else if (name == "finalize-after") {
+    KDB_RETURN_IF_ERROR(SetFinalizeAfter("--finalize-after", value, o));
   } else if (name == "dbfilename") {
     o->redis_files.dump = value;
   } else if (name == "appendfilename") {
@@ -246,7 +259,11 @@ absl::Status ApplyVariables(const Variables& variables, StandaloneOptions* optio
     KDB_ASSIGN_OR_RETURN(options->internal_port,
                          ParsePortOf("KDB_INTERNAL_PORT", port, kHighestInternalPort));
   }
-  return absl::OkStatus();
+  if (const std::string delay = VariableOf(variables, "KDB_FINALIZE_AFTER"); !delay.empty()) {
+    KDB_RETURN_IF_ERROR(SetFinalizeAfter("KDB_FINALIZE_AFTER", delay, options));
+  }
+  const std::string disabled = VariableOf(variables, "KDB_DISABLE_COMMANDS");
+  return WithContext("KDB_DISABLE_COMMANDS", DisableCommands({disabled}, /*origin=*/"", options));
 }
 
 std::string_view ProgramName(std::string_view path) { return path.substr(path.rfind('/') + 1); }

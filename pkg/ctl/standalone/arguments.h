@@ -44,6 +44,7 @@ struct StandaloneOptions {
   std::optional<std::string> key_events;        // of --notify-keyspace-events
   std::map<uint32_t, limitspb::Change> limits;  // of --database-limit, by database
   std::set<std::string> disabled_commands;      // full names in lower case
+  std::string finalize_after;                   // empty: the default of kdb-meta
   std::string log_level = "info";
   std::string binaries;  // directory of the servers' programs; empty: that of kdbctl
   std::vector<std::string> kv_flags;

@@ -14,6 +14,7 @@
 #include "pkg/base/status.h"
 #include "pkg/ctl/printable.h"
 #include "pkg/ctl/standalone/plan.h"
+#include "pkg/shard/feature_versions.h"
 
 namespace kdb::ctl {
 namespace {
@@ -267,10 +268,10 @@ absl::Status StandaloneDir::SetAside() {
   return absl::OkStatus();
 }
 
-absl::Status StandaloneDir::MarkFormed() {
+absl::Status StandaloneDir::MarkFormed(bool finalized) {
   state_.formed = true;
   state_.importing = false;
-  state_.release = release_;
+  state_.release = finalized ? release_ : std::string(shard::kBeforeFinalization.release);
   return Save();
 }
 

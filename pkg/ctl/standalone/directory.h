@@ -8,8 +8,8 @@
 //
 // standalone.json is replaced atomically. It is written before the servers first start, and gets
 // "formed" before the proxy first starts. So a directory that is not formed has no client's data,
-// unless somebody copied it there, and the next start begins again. "release" is the last one whose
-// servers started; older ones refuse the directory.
+// unless somebody copied it there, and the next start begins again. Releases older than "release"
+// refuse the directory, so that field names the previous release until an upgrade is finalized.
 //
 // A first start imports the dump that Redis has left here, and never changes that file. Meanwhile
 // standalone.json has "importing": meta/ and kv/ then hold only a part of the dump, so the next
@@ -57,8 +57,8 @@ class StandaloneDir {
   absl::StatusOr<std::vector<std::string>> UnreadSnapshots() const;
   // Deletes what a failed import has written. Call it after the servers have ended.
   absl::Status AbandonImport();
-  // Call it before the proxy starts for clients.
-  absl::Status MarkFormed();
+  // Call it before the proxy starts for clients, and again when an upgrade is finalized.
+  absl::Status MarkFormed(bool finalized = true);
 
  private:
   StandaloneDir(FileSystem& fs, std::string dir, std::string release, StandaloneState state,

@@ -163,6 +163,15 @@ TEST_F(StandaloneDirTest, ForgetsAPortThatIsTooHigh) {
   EXPECT_EQ(StandaloneDir::Claim(fs_, "d", "0.4.0").value().state().internal_port, 0);
 }
 
+TEST_F(StandaloneDirTest, OpensInThePreviousReleaseUntilTheUpgradeIsFinalized) {
+  RunOnce("0.7.0");
+  ASSERT_TRUE(StandaloneDir::Claim(fs_, "d", "0.9.0")->MarkFormed(/*finalized=*/false).ok());
+  EXPECT_EQ(Refusal("d", "0.8.0"), "OK");
+  EXPECT_THAT(Refusal("d", "0.7.0"), HasSubstr("run 0.8.0 or newer"));
+  ASSERT_TRUE(StandaloneDir::Claim(fs_, "d", "0.9.0")->MarkFormed(/*finalized=*/true).ok());
+  EXPECT_THAT(Refusal("d", "0.8.0"), HasSubstr("run 0.9.0 or newer"));
+}
+
 TEST_F(StandaloneDirTest, NamesDamage) {
   RunOnce("0.4.0");
   ASSERT_TRUE(RemoveTree(fs_, "d/kv/log").ok());

@@ -13,6 +13,7 @@
 #include "pkg/base/status.h"
 #include "pkg/ctl/demo/probe.h"
 #include "pkg/shard/database_limit.h"
+#include "pkg/shard/feature_versions.h"
 #include "pkg/shard/slot.h"
 
 namespace kdb::ctl {
@@ -104,6 +105,7 @@ absl::Status Formation::CheckMember(uint64_t gid, const std::string& address) {
 
 absl::Status Formation::CheckCatalog() {
   KDB_ASSIGN_OR_RETURN(const metapb::QueryReply reply, meta_.Query(kFormationCall));
+  finalized_ = shard::IsFinalized(reply.catalog().apply_level());
   const auto& groups = reply.catalog().groups();
   const bool current = HasMemberAt(reply.catalog().meta(), ports_.meta()) &&
                        std::any_of(groups.begin(), groups.end(), [&](const catalog::Group& group) {
@@ -111,6 +113,11 @@ absl::Status Formation::CheckCatalog() {
                        });
   return current ? absl::OkStatus()
                  : absl::UnavailableError("the catalog does not have the servers' new ports yet");
+}
+
+void Formation::RefreshFinalized() {
+  const absl::StatusOr<metapb::QueryReply> reply = meta_.Query(kFormationCall);
+  if (reply.ok()) finalized_ = shard::IsFinalized(reply->catalog().apply_level());
 }
 
 absl::StatusOr<metapb::UsersReply> Formation::Users() {

@@ -31,6 +31,10 @@ class Formation {
 
   // These are valid after Found or Resume.
   const std::string& cluster_id() const { return cluster_id_; }
+  // False while the upgrade of a resumed standalone can be rolled back.
+  bool finalized() const { return finalized_; }
+  // Asks meta once, and updates finalized(). That value stays if meta does not answer.
+  void RefreshFinalized();
   absl::StatusOr<metapb::UsersReply> Users();
   absl::StatusOr<limitspb::SetReply> SetLimit(const limitspb::Change& change);
   // Returns the databases that have a limit. It tries only once.
@@ -47,6 +51,7 @@ class Formation {
   rpc::AdminClient admin_;
   rpc::LimitsClient limits_;
   std::string cluster_id_;
+  bool finalized_ = true;
 };
 
 // Returns whether a standalone may serve although `change` failed with `failure`. It may not if the

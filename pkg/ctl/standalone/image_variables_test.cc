@@ -81,5 +81,16 @@ TEST(ImageVariables, AllOthersAreNamed) {
                           "disabled commands: flushall"));
 }
 
+TEST(ImageVariables, GiveTheSettingsThatTheLastReleaseLacks) {
+  const Variables variables = {{"KDB_FINALIZE_AFTER", "never"}, {"KDB_DISABLE_COMMANDS", "KEYS"}};
+  EXPECT_EQ(ParseInImage(variables)->finalize_after, "never");
+  EXPECT_EQ(ParseInImage(variables, {"--finalize-after", "2h"})->finalize_after, "2h");
+  EXPECT_THAT(ParseInImage(variables)->disabled_commands, ElementsAre("keys"));
+  for (const auto& [name, value] : variables) {
+    EXPECT_THAT(ParseInImage({{name, "x"}}).status().ToString(), HasSubstr(name + ": "));
+  }
+  EXPECT_FALSE(ParseInImage({}, {"--finalize-after", "60"}).ok());
+}
+
 }  // namespace
 }  // namespace kdb::ctl

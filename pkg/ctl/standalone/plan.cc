@@ -41,6 +41,7 @@ ChildSpec StandaloneChild(const StandalonePlan& plan, const std::string& name, i
   spec.argv.insert(spec.argv.end(), flags.begin(), flags.end());
   Variables variables = plan.variables;
   variables.erase("KDB_PASSWORD");
+  variables.erase("KDB_DISABLE_COMMANDS");  // only the clients' proxy gets the list, as a flag
   if (memory != 0) variables["KDB_MEMORY_LIMIT"] = std::to_string(memory);
   spec.environment.emplace();
   for (const auto& [key, value] : variables) {
@@ -102,10 +103,14 @@ uint64_t DiskFullPercent(const FileSystem::Space& space) {
 }
 
 ChildSpec StandalonePlan::Meta() const {
+  std::vector<std::string> flags = MemberFlags(options);
+  if (!options.finalize_after.empty()) {
+    flags.push_back("--finalize-after=" + options.finalize_after);
+  }
   return StandaloneChild(*this, "kdb-meta", /*stop_rank=*/2, /*memory=*/0,
                          {"--data-dir=" + options.dir + "/meta", "--listen=" + ports.meta(),
                           "--admin-listen=" + ports.meta_admin()},
-                         MemberFlags(options));
+                         flags);
 }
 
 ChildSpec StandalonePlan::Kv() const {

@@ -39,6 +39,15 @@ TEST(StandalonePlan, DisablesCommandsOnlyForClients) {
   EXPECT_THAT(plan.Proxy("id").argv, Contains("--disable-commands=config,restore"));
   EXPECT_THAT(plan.SetupProxy("id").argv, Not(Contains(HasSubstr("disable"))));
   EXPECT_THAT(plan.ImportProxy("id").argv, Not(Contains(HasSubstr("disable"))));
+  plan.variables = {{"KDB_DISABLE_COMMANDS", "config"}};
+  EXPECT_THAT(*plan.SetupProxy("id").environment, ElementsAre());
+}
+
+TEST(StandalonePlan, GivesFinalizeAfterToMeta) {
+  StandalonePlan plan;
+  EXPECT_THAT(plan.Meta().argv, Not(Contains(HasSubstr("finalize"))));
+  plan.options.finalize_after = "never";
+  EXPECT_THAT(plan.Meta().argv, Contains("--finalize-after=never"));
 }
 
 TEST(StandalonePlan, ImportsThroughAProxyThatClientsDoNotReach) {

@@ -60,7 +60,7 @@ constexpr RedisSettings kNeedlessSettings[] = {
 constexpr char kSuggestedSettings[] =
     "dir port bind password-file maxmemory database-limit disable-commands log-level internal-port "
     "binaries accept-data-loss kv-flag proxy-flag requirepass maxclients notify-keyspace-events "
-    "dbfilename include appendonly save help version";
+    "finalize-after dbfilename include appendonly save help version";
 
 bool NamesSetting(const RedisSettings& settings, std::string_view name) {
   const std::vector<std::string> patterns = absl::StrSplit(std::string(settings.names), ' ');

@@ -32,6 +32,7 @@
 #include "pkg/env/errno_status.h"
 #include "pkg/obs/admin_http.h"
 #include "pkg/obs/log.h"
+#include "pkg/shard/feature_versions.h"
 
 namespace kdb::ctl {
 namespace {
@@ -66,8 +67,7 @@ class Standalone {
       if (!set.ok()) return absl::IsCancelled(set) ? absl::OkStatus() : set;
     }
     StartMembers(/*restart=*/true);
-    absl::Status status = Start();
-    if (status.ok()) status = Watch();
+    absl::Status status = Serve();
     logger_->info("stopping");
     const absl::Status stopped = supervisor_->Stop();
     // A server that is still starting dies of SIGTERM, which is no failure.
@@ -231,7 +231,7 @@ class Standalone {
     StartMembers(/*restart=*/false);
     Formation formation(plan_.ports, [this](auto step) { return Retry(step); });
     absl::Status status = dir_->state().formed ? formation.Resume() : formation.Found();
-    if (status.ok()) status = dir_->MarkFormed();
+    if (status.ok()) status = dir_->MarkFormed(formation.finalized());
     if (status.ok()) {
       supervisor_->Add({plan_.SetupProxy(formation.cluster_id())});
       status = Retry([this] {
@@ -245,12 +245,22 @@ class Standalone {
     return status;
   }
 
-  // The proxy starts last, so a client that can connect can also write.
-  absl::Status Start() {
+  absl::Status Serve() {
     Formation formation(plan_.ports, [this](auto step) { return Retry(step); });
+    KDB_RETURN_IF_ERROR(Start(formation));
+    return Watch(formation);
+  }
+
+  // The proxy starts last, so a client that can connect can also write.
+  absl::Status Start(Formation& formation) {
     const bool resumes = dir_->state().formed;
     KDB_RETURN_IF_ERROR(resumes ? formation.Resume() : formation.Found());
-    KDB_RETURN_IF_ERROR(dir_->MarkFormed());
+    KDB_RETURN_IF_ERROR(dir_->MarkFormed(formation.finalized()));
+    if (!formation.finalized()) {
+      logger_->info(
+          "a rollback to {} is possible until the upgrade is finalized: see kdbctl upgrade status",
+          shard::kBeforeFinalization.release);
+    }
     KDB_ASSIGN_OR_RETURN(const metapb::UsersReply users, formation.Users());
     KDB_ASSIGN_OR_RETURN(const std::string redefined,
                          CheckDefaultUser(users, !passwords_.empty(), plan_.ports.meta()));
@@ -350,10 +360,22 @@ class Standalone {
     }
   }
 
-  absl::Status Watch() {
+  // The record only gives an older release a clearer refusal: its servers also refuse the data.
+  void RecordFinalization(Formation& formation) {
+    if (formation.finalized()) return;
+    formation.RefreshFinalized();
+    if (!formation.finalized()) return;
+    if (const absl::Status saved = dir_->MarkFormed(); !saved.ok()) {
+      logger_->warn("cannot record the finalized upgrade before the next start: {}",
+                    std::string(saved.message()));
+    }
+  }
+
+  absl::Status Watch(Formation& formation) {
     std::map<std::string, int> restarts;
     std::deque<Time> deaths;
     while (!WaitForSignal(kWatchStep)) {
+      RecordFinalization(formation);
       for (const Supervisor::Child& child : supervisor_->children()) {
         for (int& seen = restarts[child.name]; seen < child.restarts; ++seen) {
           logger_->error("{}, and was started again", DeathOf(child.name));
@@ -366,6 +388,7 @@ class Standalone {
                                                   deaths.size(), kDeathWindow.count()));
       }
     }
+    RecordFinalization(formation);
     return absl::OkStatus();
   }
 
