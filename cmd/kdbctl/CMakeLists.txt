@@ -1,4 +1,4 @@
-set(sources cli.cc cli_balance.cc cli_database.cc cli_help.cc cli_rescue.cc cli_tls.cc standalone_main.cc)
+set(sources cli.cc cli_balance.cc cli_database.cc cli_help.cc cli_rescue.cc cli_tls.cc cli_upgrade.cc standalone_main.cc)
 add_library(kdb_ctl_cli STATIC ${sources})
 target_link_libraries(kdb_ctl_cli PUBLIC kdb_process kdb_ctl CLI11::CLI11)
 kdb_use_precompiled(kdb_ctl_cli network)

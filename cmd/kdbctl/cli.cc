@@ -56,6 +56,7 @@ Cli::Cli(CLI::App& app) {
   AddCerts(app);
   AddMembers(app);
   AddLeadership(app);
+  AddUpgrade(app);
   AddShard(app);
   AddScaling(app);
   AddBalance(app);

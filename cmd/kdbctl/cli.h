@@ -56,6 +56,7 @@ class Cli {
   void AddRescue(CLI::App& app);
   void AddReport(CLI::App& app);
   void AddLeadership(CLI::App& app);
+  void AddUpgrade(CLI::App& app);
   void AddMembers(CLI::App& app);
   // All but list name their group.
   CLI::App* AddMemberCommand(CLI::App& member, const std::string& name, const std::string& help,
@@ -126,6 +127,7 @@ class Cli {
   std::string kv_servers_;
   CLI::Option* lost_groups_ = nullptr;
   bool accept_data_loss_ = false;
+  bool finalize_ = false;
 };
 
 }  // namespace kdb

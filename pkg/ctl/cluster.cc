@@ -12,6 +12,7 @@
 #include "pkg/ctl/moves/move_format.h"
 #include "pkg/ctl/printable.h"
 #include "pkg/ctl/rescue_format.h"
+#include "pkg/ctl/upgrade/upgrade_view.h"
 #include "pkg/rpc/admin_client.h"
 #include "pkg/rpc/leave_group.h"
 #include "pkg/shard/group_name.h"
@@ -189,6 +190,16 @@ std::string LeaderlessMetaText(const std::vector<MemberRow>& rows) {
          "meta before any shard group (docs/disaster-recovery.md)\n";
 }
 
+// Asks only a leader that has just answered, so that the status of a broken cluster stays quick.
+absl::StatusOr<metapb::ListMovesReply> AskMetaLeader(const std::vector<MemberRow>& rows,
+                                                     rpc::MetaClient* meta) {
+  const bool answers = std::ranges::any_of(rows, [](const MemberRow& row) {
+    return row.gid == 0 && row.status.has_value() && row.status->role() == "leader";
+  });
+  if (meta == nullptr || !answers) return absl::UnavailableError("none was found");
+  return meta->ListMoves(kMemberTimeout);
+}
+
 // A rescue that is under way must be named in the same command.
 std::string LeaderlessText(const catalog::Catalog& catalog, const std::vector<uint64_t>& gids) {
   if (gids.empty()) return "";
@@ -221,7 +232,8 @@ nlohmann::json ToJson(const catalog::Catalog& catalog, const catalog::Group& gro
 
 }  // namespace
 
-StatusPages StatusOf(const catalog::Catalog& catalog, const tls::Policy& tls) {
+StatusPages StatusOf(const catalog::Catalog& catalog, const tls::Policy& tls,
+                     rpc::MetaClient* meta) {
   const std::vector<MemberRow> rows = AskAll(catalog, tls);
   nlohmann::json json{{"cluster", catalog.cluster_id()},
                       {"catalog_version", catalog.version()},
@@ -230,11 +242,13 @@ StatusPages StatusOf(const catalog::Catalog& catalog, const tls::Policy& tls) {
   json.update(RescuesJson(catalog));
   const std::vector<uint64_t> leaderless = GroupsWithoutLeader(catalog, rows);
   json["without_leader"] = leaderless;
+  const UpgradeView upgrade = UpgradeViewOf(catalog, AskMetaLeader(rows, meta));
+  json["upgrade"] = UpgradeJson(upgrade);
   for (const MemberRow& row : rows) json["members"].push_back(ToJson(row));
   return {.text = fmt::format("cluster {}, catalog version {}\n{}{}", catalog.cluster_id(),
                               catalog.version(), MemberTable(rows), ScalingText(catalog)) +
-                  LeaderlessMetaText(rows) + LeaderlessText(catalog, leaderless) +
-                  RescuesText(catalog),
+                  (upgrade.finalized() ? "" : UpgradeText(upgrade)) + LeaderlessMetaText(rows) +
+                  LeaderlessText(catalog, leaderless) + RescuesText(catalog),
           .json = json.dump(2) + "\n"};
 }
 
@@ -243,7 +257,7 @@ Cluster::Cluster(const ClusterOptions& options)
 
 absl::Status Cluster::Status() {
   KDB_ASSIGN_OR_RETURN(metapb::QueryReply reply, meta_.Query(options_.timeout));
-  const StatusPages status = StatusOf(reply.catalog(), options_.tls);
+  const StatusPages status = StatusOf(reply.catalog(), options_.tls, &meta_);
   fmt::print("{}", options_.output == Output::kText ? status.text : status.json);
   return absl::OkStatus();
 }

@@ -33,7 +33,9 @@ struct StatusPages {
 };
 
 // Asks all members of the catalog, and formats their answers as `kdbctl status` prints them.
-StatusPages StatusOf(const catalog::Catalog& catalog, const tls::Policy& tls);
+// Without `meta`, the state of an upgrade comes from the catalog alone.
+StatusPages StatusOf(const catalog::Catalog& catalog, const tls::Policy& tls,
+                     rpc::MetaClient* meta = nullptr);
 
 // Each prints to stdout on OK. Errors are the servers'.
 class Cluster {

@@ -93,7 +93,7 @@ TEST_F(RescueFormatTest, StatusOffersARescueOfAllLostGroups) {
 TEST_F(RescueFormatTest, StatusPutsMetaFirstAndOffersOnlyThePlanOfANewRescue) {
   lost_.set_to(0);
   const std::string text = StatusOf(catalog_, {}).text;
-  EXPECT_LT(text.find("meta has no leader"), text.find("no leader in group 1"));
+  EXPECT_THAT(text, ::testing::ContainsRegex("meta has no leader.*\nno leader in group 1"));
   EXPECT_THAT(text, ::testing::EndsWith("kdbctl rescue 2 --to 7=HOST,HOST,HOST\n"));
 }
 

@@ -71,7 +71,7 @@ class ReportCollector {
  private:
   void PlanCluster(const catalog::Catalog& catalog) {
     calls_.emplace_back([this, &catalog] {
-      const StatusPages status = StatusOf(catalog, options_.tls);
+      const StatusPages status = StatusOf(catalog, options_.tls, &meta_);
       Add("status.txt", status.text);
       Add("status.json", status.json);
       Add("catalog.json", CatalogWithoutSecrets(catalog));

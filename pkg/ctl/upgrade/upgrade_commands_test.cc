@@ -1,0 +1,156 @@
+#include "pkg/ctl/upgrade/upgrade_commands.h"
+
+#include <gmock/gmock.h>
+#include <grpcpp/grpcpp.h>
+
+#include <atomic>
+#include <deque>
+#include <nlohmann/json.hpp>
+
+#include "pkg/ctl/moves/move_test_util.h"
+#include "pkg/rpc/channel.h"
+
+namespace kdb::ctl {
+namespace {
+
+using metapb::UpgradeStatus;
+using ::testing::HasSubstr;
+
+// `versions` are those that groups 1 and 2 have reported.
+metapb::ListMovesReply UpgradeIn(UpgradeStatus::State state,
+                                 const std::vector<uint32_t>& versions = {13, 13}) {
+  metapb::ListMovesReply reply = TwoGroups(512);
+  reply.mutable_catalog()->set_apply_level(state == UpgradeStatus::FINALIZED ? 7 : 6);
+  reply.mutable_upgrade()->set_state(state);
+  reply.mutable_upgrade()->set_text("the cause");
+  if (state == UpgradeStatus::DELAY) reply.mutable_upgrade()->set_left_ms(89'500);
+  for (const uint32_t version : versions) {
+    metapb::GroupUsage& usage = *reply.add_groups();
+    usage.set_gid(reply.groups_size());
+    usage.set_apply_level(version);
+  }
+  return reply;
+}
+
+// Acts as meta: answers ListMoves from a script, and repeats the last answer.
+class UpgradeCommandsTest : public ::testing::Test, private metapb::Meta::Service {
+ protected:
+  UpgradeCommandsTest() {
+    grpc::ServerBuilder builder;
+    builder.RegisterService(this);
+    int port = 0;
+    server_ = *rpc::StartServer(builder, "127.0.0.1:0", &port);
+    options_.meta = {"127.0.0.1:" + std::to_string(port)};
+  }
+
+  UpgradeCommands With(std::deque<metapb::ListMovesReply> listings) {
+    MutexLock lock(mu_);
+    listings_ = std::move(listings);
+    return {options_, terminal_};
+  }
+
+  ClusterOptions options_;
+  FakeTerminal terminal_;
+  std::atomic<int> calls_ = 0;
+  std::atomic<bool> refuses_ = false;
+
+ private:
+  grpc::Status Query(grpc::ServerContext*, const metapb::QueryRequest*,
+                     metapb::QueryReply*) override {
+    return grpc::Status::OK;
+  }
+  grpc::Status ListMoves(grpc::ServerContext*, const metapb::ListMovesRequest*,
+                         metapb::ListMovesReply* reply) override {
+    MutexLock lock(mu_);
+    *reply = listings_.front();
+    if (listings_.size() > 1) listings_.pop_front();
+    return grpc::Status::OK;
+  }
+  grpc::Status FinalizeUpgrade(grpc::ServerContext*, const metapb::FinalizeUpgradeRequest*,
+                               metapb::FinalizeUpgradeReply*) override {
+    ++calls_;
+    if (refuses_) return {grpc::StatusCode::FAILED_PRECONDITION, "member 2 is down"};
+    return grpc::Status::OK;
+  }
+
+  Mutex mu_;
+  std::deque<metapb::ListMovesReply> listings_ ABSL_GUARDED_BY(mu_);
+  std::unique_ptr<grpc::Server> server_;
+};
+
+TEST_F(UpgradeCommandsTest, StatusNamesTheReleaseTheWaitAndTheCommand) {
+  ASSERT_TRUE(With({UpgradeIn(UpgradeStatus::DELAY)}).Status().ok());
+  EXPECT_EQ(terminal_.out,
+            "upgrade: not finalized, feature version 13; a rollback to 0.8.0 is possible\n"
+            "finalization follows in 1 min 30 s; to finalize now, run kdbctl upgrade finalize\n");
+}
+
+TEST_F(UpgradeCommandsTest, JsonHasTheLowestVersionOfAnyGroup) {
+  options_.output = Output::kJson;
+  ASSERT_TRUE(With({UpgradeIn(UpgradeStatus::OLD_SERVER, {13, 12})}).Status().ok());
+  EXPECT_EQ(nlohmann::json::parse(terminal_.out), nlohmann::json::parse(R"({
+      "finalized": false, "rollback_possible": true, "feature_version": 12,
+      "waits_for": "old_server", "text": "the cause", "left_seconds": 0})"));
+}
+
+TEST_F(UpgradeCommandsTest, FinalizeWaitsForProxiesAndThenForGroups) {
+  EXPECT_EQ(With({UpgradeIn(UpgradeStatus::CHECKING), UpgradeIn(UpgradeStatus::OLD_PROXY),
+                  UpgradeIn(UpgradeStatus::MANUAL), UpgradeIn(UpgradeStatus::FINALIZED, {14, 13}),
+                  UpgradeIn(UpgradeStatus::FINALIZED, {14, 14})})
+                .Finalize(true),
+            absl::OkStatus());
+  EXPECT_EQ(calls_, 1);
+  EXPECT_EQ(terminal_.out,
+            "upgrade: finalized, feature version 14; a rollback to 0.8.0 is not possible\n");
+}
+
+TEST_F(UpgradeCommandsTest, OnlyAChangeNeedsConfirmation) {
+  EXPECT_THAT(With({UpgradeIn(UpgradeStatus::DELAY)}).Finalize(false).ToString(),
+              HasSubstr("--yes"));
+  EXPECT_TRUE(With({UpgradeIn(UpgradeStatus::FINALIZED, {14, 14})}).Finalize(false).ok());
+  EXPECT_EQ(calls_, 0);
+}
+
+TEST_F(UpgradeCommandsTest, AnOldProxyEndsInARefusal) {
+  EXPECT_THAT(With({UpgradeIn(UpgradeStatus::OLD_PROXY)}).Finalize(true).ToString(),
+              HasSubstr("FAILED_PRECONDITION: the upgrade is not finalized: the cause. Upgrade"));
+  EXPECT_EQ(terminal_.now, SteadyTime() + UpgradeCommands::kPatience);
+  EXPECT_EQ(terminal_.err, "waiting up to 18 s: the cause\n");
+  EXPECT_EQ(calls_, 0);
+}
+
+TEST_F(UpgradeCommandsTest, AnOldLeaderIsNotCalled) {
+  EXPECT_THAT(With({TwoGroups(512)}).Finalize(true).ToString(),
+              HasSubstr("meta's leader runs an older release"));
+  EXPECT_EQ(calls_, 0);
+}
+
+TEST_F(UpgradeCommandsTest, MetaJudgesAServerThatWasDown) {
+  refuses_ = true;
+  EXPECT_EQ(With({UpgradeIn(UpgradeStatus::SERVER_DOWN)}).Finalize(true),
+            absl::FailedPreconditionError("member 2 is down"));
+}
+
+TEST_F(UpgradeCommandsTest, CtrlCPreventsTheCall) {
+  terminal_.pauses = 0;
+  EXPECT_TRUE(absl::IsCancelled(With({UpgradeIn(UpgradeStatus::DELAY)}).Finalize(true)));
+  EXPECT_EQ(calls_, 0);
+}
+
+TEST_F(UpgradeCommandsTest, AGroupWithoutAReportIsLate) {
+  EXPECT_THAT(With({UpgradeIn(UpgradeStatus::FINALIZED, {14})}).Finalize(true).ToString(),
+              ::testing::ContainsRegex("is finalized, but.*group 2 has not reported"));
+}
+
+TEST(UpgradeInStatus, ComesFromTheCatalogWithoutALeaderAndIsQuietOnceFinalized) {
+  catalog::Catalog catalog;
+  catalog.set_apply_level(6);
+  EXPECT_THAT(StatusOf(catalog, {}).text, ::testing::ContainsRegex("is possible\n.*out of date"));
+  catalog.set_apply_level(7);
+  const StatusPages status = StatusOf(catalog, {});
+  EXPECT_THAT(status.text, ::testing::Not(HasSubstr("upgrade")));
+  EXPECT_EQ(nlohmann::json::parse(status.json)["upgrade"]["rollback_possible"], false);
+}
+
+}  // namespace
+}  // namespace kdb::ctl

@@ -1,0 +1,32 @@
+// The state of an upgrade, as kdbctl prints it.
+#pragma once
+
+#include <cstdint>
+#include <nlohmann/json_fwd.hpp>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "proto/meta.pb.h"
+
+namespace kdb::ctl {
+
+struct UpgradeView {
+  bool finalized() const { return status.state() == metapb::UpgradeStatus::FINALIZED; }
+
+  metapb::UpgradeStatus status;
+  // The lowest version that a shard group has reported. Without reports, the one that meta allows.
+  uint32_t feature_version = 0;
+  std::vector<uint64_t> late_groups;  // have not reported the version of the finalized cluster
+  bool old_leader = false;            // meta's leader cannot finalize
+};
+
+// `listing` is the answer of meta's leader. If that failed, `catalog` of any meta server stands in.
+UpgradeView UpgradeViewOf(const catalog::Catalog& catalog,
+                          const absl::StatusOr<metapb::ListMovesReply>& listing);
+
+// Returns whole lines.
+std::string UpgradeText(const UpgradeView& view);
+nlohmann::json UpgradeJson(const UpgradeView& view);
+
+}  // namespace kdb::ctl
