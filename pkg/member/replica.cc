@@ -21,7 +21,8 @@ Replica::Replica(const catalog::BirthCertificate& birth, raft::NodeId self,
                [this](const std::optional<raft::StateHash>& verdict,
                       std::function<void(bool)> done) { ProposeHash(verdict, std::move(done)); },
            .on_damage = [this](const absl::Status& why) { OnFatal(why); }}),
-      ready_lag_(ready_lag) {}
+      ready_lag_(ready_lag),
+      is_meta_(birth.gid() == 0) {}
 
 Replica::~Replica() { KDB_CHECK(node_ == nullptr); }
 
@@ -71,7 +72,9 @@ void Replica::OnLeadership(raft::Role role, raft::Term term, raft::NodeId leader
 
 void Replica::OnDisk(const raftnode::DiskStatus& disk) {
   group_.SetDisk(disk);
-  hash_check_.SetRoom(disk.level == raftnode::DiskLevel::kRoom);
+  // A catalog is small, so its scan keeps next to nothing on the disk.
+  hash_check_.SetRoom(disk.level <=
+                      (is_meta_ ? raftnode::DiskLevel::kWarn : raftnode::DiskLevel::kRoom));
   // A full disk drops checkpoints. A fenced member needs no room, and a rescue may be reading one.
   if (!fenced_) env_.on_disk(disk.level);
 }

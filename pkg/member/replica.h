@@ -116,6 +116,7 @@ class Replica : protected raftnode::Observer {
   }
 
   const uint64_t ready_lag_;
+  const bool is_meta_;
   bool fenced_ = false;  // set before the node starts
   std::unique_ptr<raftnode::RaftNode> node_;
   std::unique_ptr<Periodic> look_;

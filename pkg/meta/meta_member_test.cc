@@ -28,7 +28,7 @@ class Host {
     options_.data_dir = dir;
     raftnode::Options& raft_options = options_.raft;
     raft_options.tick = std::chrono::milliseconds(20);
-    raft_options.disk = {.warn_percent = 100, .full_percent = 100, .min_free_bytes = 0};
+    raft_options.disk = {.warn_percent = 0, .full_percent = 100, .min_free_bytes = 0};
     raft_options.wal.segment_bytes = 1 << 20;
     raft_options.log_keep_bytes = raft_options.log_hold_bytes = 0;
     raft_options.flush_log_bytes = 1 << 20;
