@@ -6,13 +6,14 @@
 #include <cstdint>
 
 #include "pkg/base/apply_levels.h"
+#include "pkg/shard/feature_versions.h"
 
 namespace kdb::kv {
 
 class LoadMeter;
 
 // The newest apply level that this release knows (design 4).
-inline constexpr uint32_t kApplyLevel = kClockLevel;
+inline constexpr uint32_t kApplyLevel = shard::kFinalized.groups;
 
 struct LocalSettings {
   // Memory for one op. Reads use it, and a leader writes it into the entries that it proposes.

@@ -65,6 +65,7 @@ class GroupMember final {
 
   Replica& replica() { return *replica_; }
   MemberKeeper& keeper() { return *keeper_; }
+  uint32_t known_apply_level() const { return self_.apply_level; }
   const catalog::BirthCertificate& birth() const { return birth_; }
   raft::NodeId id() const { return self_.id; }
   const storage::Engine& engine() const { return *engine_; }

@@ -3,12 +3,19 @@
 #include <algorithm>
 #include <utility>
 
+#include "pkg/base/mutant.h"
+
 namespace kdb::member {
 
 uint32_t LevelWatch::level() const { return std::max(parts_.applied(), raised_.load()); }
 
 uint32_t LevelWatch::Reachable(const GroupView::Levels& others) const {
   return std::min(parts_.known, others.lowest);
+}
+
+uint32_t LevelWatch::Target(const GroupView::Levels& others) const {
+  if (KDB_MUTANT(raise_before_finalization)) return Reachable(others);
+  return std::min(Reachable(others), ceiling_.load());
 }
 
 void LevelWatch::StartLeading() {
@@ -23,21 +30,21 @@ void LevelWatch::StopLeading() {
 
 void LevelWatch::Look() {
   const GroupView::Levels others = parts_.group.OtherLevels();
-  const uint32_t reachable = Reachable(others);
+  const uint32_t target = Target(others);
   bool raise = false, near = false;
   {
     MutexLock lock(mu_);
-    raise = leads_since_ && others.complete && reachable > level() && !proposed_;
+    raise = leads_since_ && others.complete && target > level() && !proposed_;
     proposed_ |= raise;
     near = RaiseIsNearLocked();
   }
-  if (raise) Raise(reachable);
+  if (raise) Raise(target);
   if (!near) RunWaiting();
 }
 
 bool LevelWatch::RaiseIsNearLocked() const {
   return leads_since_ && parts_.clock.Monotonic() - *leads_since_ < kPatience &&
-         Reachable(parts_.group.OtherLevels()) > level();
+         Target(parts_.group.OtherLevels()) > level();
 }
 
 void LevelWatch::Raise(uint32_t level) {
@@ -49,7 +56,8 @@ void LevelWatch::Raise(uint32_t level) {
     if (!in_force) return;  // whoever leads looks again
     raised_ = std::max(raised_.load(), level);
     parts_.logger->info("feature version {} is in force: all members support it", level);
-    RunWaiting();
+    // If the ceiling has risen meanwhile, the tasks also wait for the next raise.
+    if (Target(parts_.group.OtherLevels()) <= level) RunWaiting();
   });
 }
 

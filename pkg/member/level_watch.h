@@ -1,5 +1,5 @@
-// The apply level of a group (pkg/kv/FORMAT.md): its leader raises it as soon as all members know a
-// newer one, and never before: who does not know it would have to stop.
+// Raises the apply level of a group (pkg/kv/FORMAT.md) once all members support a newer one,
+// because any other member would halt. The level stops at a ceiling until an upgrade is finalized.
 #pragma once
 
 #include <atomic>
@@ -30,6 +30,7 @@ class LevelWatch {
     const Clock& clock;
     obs::Logger logger;
     uint32_t known = 0;                 // by this program
+    uint32_t ceiling = UINT32_MAX;      // holds until SetCeiling
     std::function<uint32_t()> applied;  // what this member's state has
     // Logs a raise to `level`. `done` is told, once, whether it is in force. Must not block.
     std::function<void(uint32_t level, std::function<void(bool)> done)> propose;
@@ -40,6 +41,8 @@ class LevelWatch {
   uint32_t level() const;
   // The highest level that this member supports, and all others that it has heard from.
   uint32_t reachable() const { return Reachable(parts_.group.OtherLevels()); }
+
+  void SetCeiling(uint32_t level) { ceiling_ = level; }
 
   void StartLeading();
   void StopLeading();
@@ -56,11 +59,14 @@ class LevelWatch {
  private:
   // What all members know, of those who have said.
   uint32_t Reachable(const GroupView::Levels& others) const;
+  // The level to raise to.
+  uint32_t Target(const GroupView::Levels& others) const;
   bool RaiseIsNearLocked() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void Raise(uint32_t level);
   void RunWaiting();
 
   const Parts parts_;
+  std::atomic<uint32_t> ceiling_ = parts_.ceiling;
   std::atomic<uint32_t> raised_ = 0;  // by this leader: the state may show it a little later
 
   mutable Mutex mu_;

@@ -32,6 +32,8 @@ catalog::BirthCertificate Founders() {
 // Member 1 knows level 2; the group is at level 0.
 class LevelWatchTest : public ::testing::Test {
  protected:
+  explicit LevelWatchTest(uint32_t ceiling = UINT32_MAX) : ceiling_(ceiling) {}
+
   void Say(raft::NodeId id, uint32_t level) {
     const std::string n = std::to_string(id);
     const absl::Status admitted =
@@ -44,6 +46,7 @@ class LevelWatchTest : public ::testing::Test {
     levels_.RunBehindRaise([this, n] { used_.push_back(n); });
   }
 
+  const uint32_t ceiling_;
   HandClock clock_;
   GroupView group_{Founders(), 1, obs::NullLogger()};
   uint32_t applied_ = 0;
@@ -54,6 +57,7 @@ class LevelWatchTest : public ::testing::Test {
                       .clock = clock_,
                       .logger = obs::NullLogger(),
                       .known = 2,
+                      .ceiling = ceiling_,
                       .applied = [this] { return applied_; },
                       .propose =
                           [this](uint32_t level, std::function<void(bool)> done) {
@@ -139,6 +143,50 @@ TEST_F(LevelWatchTest, NobodyWaitsInVain) {
   Say(2, 0);  // one of an older release
   Use(4);
   EXPECT_THAT(used_, ElementsAre(1, 2, 3, 4));
+}
+
+class LevelCeilingTest : public LevelWatchTest {
+ protected:
+  LevelCeilingTest() : LevelWatchTest(1) {}
+};
+
+TEST_F(LevelCeilingTest, TheLevelStopsAtTheCeilingUntilThatIsLifted) {
+  Say(2, 2);
+  Say(3, 2);
+  Lead();
+  levels_.Look();
+  Answer(true);
+  levels_.Look();
+  EXPECT_THAT(proposed_, ElementsAre(1));
+  Use(1);
+  EXPECT_THAT(used_, ElementsAre(1)) << "no raise is near";
+  levels_.SetCeiling(2);
+  levels_.Look();
+  EXPECT_THAT(proposed_, ElementsAre(1, 2));
+}
+
+TEST_F(LevelCeilingTest, TheFirstUseWaitsForACeilingThatRisesDuringARaise) {
+  Say(2, 2);
+  Say(3, 2);
+  Lead();
+  levels_.Look();
+  levels_.SetCeiling(2);
+  Use(1);
+  Answer(true);
+  levels_.Look();
+  EXPECT_THAT(used_, IsEmpty());
+  Answer(true);
+  EXPECT_THAT(used_, ElementsAre(1));
+}
+
+TEST_F(LevelCeilingTest, AnOldMemberHoldsTheLevelBackBelowTheCeiling) {
+  applied_ = 1;
+  Say(2, 2);
+  Say(3, 1);
+  Lead();
+  levels_.SetCeiling(2);
+  levels_.Look();
+  EXPECT_THAT(proposed_, IsEmpty());
 }
 
 }  // namespace

@@ -10,6 +10,7 @@
 #include "pkg/member/member_plan.h"
 #include "pkg/rpc/channel.h"
 #include "pkg/rpc/refusals.h"
+#include "pkg/shard/feature_versions.h"
 #include "pkg/tls/credentials.h"
 
 namespace kdb::member {
@@ -164,6 +165,8 @@ grpc::ServerUnaryReactor* MemberAdmin::Status(grpc::CallbackServerContext* conte
                                               shardpb::StatusReply* reply) {
   FillIdentity(directory_.identity(), reply);
   reply->set_version(version_);
+  const bool is_meta = directory_.identity().kind == datadir::ServerKind::kMeta;
+  reply->set_known_apply_level(is_meta ? shard::kFinalized.meta : shard::kFinalized.groups);
   if (tls_.accepts()) FillTls(tls_, reply->mutable_tls());
   const absl::Status quarantined = directory_.Quarantined();
   reply->set_role(quarantined.ok() ? "passive" : "quarantined");
@@ -172,6 +175,7 @@ grpc::ServerUnaryReactor* MemberAdmin::Status(grpc::CallbackServerContext* conte
   if (auto member = host_.Use()) {
     FillTrouble(member->replica(), reply);
     FillRaft(member->replica().RaftStatus(), reply);
+    reply->set_known_apply_level(member->known_apply_level());  // tests may lower it
     FillStatus(*member, reply);
   }
   if (directory_.abandoned()) FillAbandoned(directory_, reply);

@@ -86,6 +86,7 @@ TEST_F(AdminCallsTest, EveryAdminCallRefusesAnotherCluster) {
       {"CancelMoves", [](auto& meta) { return meta.CancelMoves(0, kPatience).status(); }},
       {"ListMoves", [](auto& meta) { return meta.ListMoves(kPatience).status(); }},
       {"ListCrossSlot", [](auto& meta) { return meta.ListCrossSlot(kPatience).status(); }},
+      {"FinalizeUpgrade", [](auto& meta) { return meta.FinalizeUpgrade(kPatience); }},
       {"ForgetCommands", [](auto& meta) { return meta.ForgetCommands({}, kPatience); }},
       {"ReportProxy", [](auto& meta) { return meta.ReportProxy({}, kPatience); }},
       {"ListUsers", [](auto& meta) { return meta.ListUsers(kPatience).status(); }},

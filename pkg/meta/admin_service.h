@@ -5,6 +5,7 @@
 
 #include "pkg/member/member_admin.h"
 #include "pkg/meta/state_hub.h"
+#include "pkg/meta/upgrade/finalizer.h"
 
 namespace kdb::meta {
 
@@ -13,8 +14,9 @@ class AdminService final : public member::MemberAdmin {
   // All references outlive the service.
   AdminService(const datadir::DataDirectory& directory,
                member::MemberHost<member::GroupMember>& host, const StateHub& hub,
-               const std::string& version, const obs::Logger& logger, const tls::Policy& tls = {})
-      : MemberAdmin(directory, host, version, logger, tls), hub_(hub) {}
+               const FinalizerOptions& finalize, const std::string& version,
+               const obs::Logger& logger, const tls::Policy& tls = {})
+      : MemberAdmin(directory, host, version, logger, tls), hub_(hub), finalize_(finalize) {}
 
   grpc::ServerUnaryReactor* OwnSlots(grpc::CallbackServerContext* context,
                                      const shardpb::OwnSlotsRequest* request,
@@ -24,7 +26,12 @@ class AdminService final : public member::MemberAdmin {
                                   shardpb::QueryReply* reply) override;
 
  private:
+  void FillStatus(member::GroupMember& /*member*/, shardpb::StatusReply* reply) const override {
+    reply->set_finalize_after_ms(finalize_.after_ms());
+  }
+
   const StateHub& hub_;
+  const FinalizerOptions finalize_;
 };
 
 }  // namespace kdb::meta

@@ -4,6 +4,8 @@
 
 #include <cstdint>
 
+#include "pkg/shard/feature_versions.h"
+
 namespace kdb::meta {
 
 // A cluster has this level at its birth.
@@ -22,6 +24,6 @@ inline constexpr uint32_t kRememberLevel = 5;
 inline constexpr uint32_t kBalanceLevel = 6;
 
 // The newest level that this program applies.
-inline constexpr uint32_t kApplyLevel = 6;
+inline constexpr uint32_t kApplyLevel = shard::kFinalized.meta;
 
 }  // namespace kdb::meta

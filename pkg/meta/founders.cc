@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <set>
 
 #include "pkg/base/status.h"
@@ -35,6 +36,12 @@ absl::StatusOr<std::vector<catalog::Member>> IdentifyFounders(
     member.set_address(addresses[i]);
   }
   return members;
+}
+
+bool IsFounder(const catalog::BirthCertificate& birth, uint64_t member) {
+  return std::ranges::any_of(birth.members(), [member](const catalog::Member& listed) {
+    return listed.id() == member && listed.role() == catalog::Member::VOTER;
+  });
 }
 
 }  // namespace kdb::meta

@@ -17,4 +17,7 @@ absl::StatusOr<std::vector<catalog::Member>> IdentifyFounders(
     rpc::AdminCalls& admin, uint64_t gid, const std::vector<std::string>& addresses,
     std::chrono::milliseconds timeout, const std::string& cluster_id = "");
 
+// The certificate of a member that joined later lists that member as a learner.
+bool IsFounder(const catalog::BirthCertificate& birth, uint64_t member);
+
 }  // namespace kdb::meta

@@ -3,6 +3,9 @@
 #include <utility>
 
 #include "pkg/base/status.h"
+#include "pkg/meta/founders.h"
+#include "pkg/meta/recovery_rules.h"
+#include "pkg/shard/feature_versions.h"
 
 namespace kdb::meta {
 
@@ -20,7 +23,7 @@ MetaReplica::MetaReplica(const MetaReplicaOptions& options, const catalog::Birth
     : member::Replica(birth, self, env, options.hash_check, kReadyLag),
       options_(options),
       links_(links),
-      levels_(ForLevels()),
+      levels_(ForLevels(birth, self)),
       was_ready_(env.clock.Monotonic()) {}
 
 absl::Status MetaReplica::Open(const catalog::BirthCertificate& birth) {
@@ -50,7 +53,8 @@ MetaReplica::~MetaReplica() {
   StopNode();
 }
 
-member::LevelWatch::Parts MetaReplica::ForLevels() {
+member::LevelWatch::Parts MetaReplica::ForLevels(const catalog::BirthCertificate& birth,
+                                                 raft::NodeId self) {
   const auto propose = [this](uint32_t level, std::function<void(bool)> done) {
     metalog::Command command;
     command.mutable_raise_level()->set_level(level);
@@ -58,10 +62,14 @@ member::LevelWatch::Parts MetaReplica::ForLevels() {
         EncodeCommand(command),
         [done = std::move(done)](const absl::StatusOr<Payload>& result) { done(result.ok()); });
   };
+  // A new cluster has no release to go back to. In any other, Finalizer decides the last raise.
+  const bool founds_cluster =
+      options_.born_in_this_process && IsFounder(birth, self) && !SucceedsLostGroup(birth);
   return {.group = group_,
           .clock = env_.clock,
           .logger = env_.logger,
           .known = options_.known_level,
+          .ceiling = founds_cluster ? UINT32_MAX : shard::kBeforeFinalization.meta,
           .applied = [this] { return level_.load(); },
           .propose = propose};
 }
@@ -88,6 +96,8 @@ void MetaReplica::ProposeHashReport(raftnode::ProposeDone done) {
 
 void MetaReplica::Publish(const StatePtr& state) {
   level_ = LevelOf(state->catalog());
+  // Only the first raise of a new cluster may pass the ceiling.
+  if (level_ > kBirthLevel) levels_.SetCeiling(shard::kBeforeFinalization.meta);
   links_.hub.Publish(state);
   cordon_.Follow(state->catalog());
 }

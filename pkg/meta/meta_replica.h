@@ -20,6 +20,7 @@ struct MetaReplicaOptions {
   raftnode::Options raft;
   hashcheck::HashCheckOptions hash_check;
   uint32_t known_level = kApplyLevel;  // lower: it behaves like an older release
+  bool born_in_this_process = false;   // the data directory had no member at the start
 };
 
 // Thread-safe.
@@ -48,7 +49,7 @@ class MetaReplica final : public member::Replica {
   MetaReplica(const MetaReplicaOptions& options, const catalog::BirthCertificate& birth,
               raft::NodeId self, const member::ReplicaEnvironment& env, const Links& links);
   absl::Status Open(const catalog::BirthCertificate& birth);
-  member::LevelWatch::Parts ForLevels();
+  member::LevelWatch::Parts ForLevels(const catalog::BirthCertificate& birth, raft::NodeId self);
   void Publish(const StatePtr& state);
   void ProposeHash(const std::optional<raft::StateHash>& verdict,
                    std::function<void(bool)> done) override;

@@ -46,7 +46,8 @@ MetaServer::MetaServer(const MetaOptions& options, const member::Environment& en
                 [this](const catalog::BirthCertificate& certificate) {
                   return host().AcceptBirth(certificate);
                 }),
-      admin_service_(directory(), host(), hub_, options.version, env.logger, options.listen.tls),
+      admin_service_(directory(), host(), hub_, options.reconciler.finalize, options.version,
+                     env.logger, options.listen.tls),
       long_calls_(kLongCalls, kMaxQueuedCalls),
       short_calls_(kShortCalls, kMaxQueuedCalls),
       meta_service_({founding_, operations_, probe_, log_, hub_, long_calls_, short_calls_,
@@ -100,9 +101,11 @@ MetaServer::~MetaServer() {
 absl::StatusOr<std::unique_ptr<member::Replica>> MetaServer::StartReplica(
     const datadir::Identity& identity, const raftnode::Options& raft,
     const member::ReplicaEnvironment& env) {
-  return MetaReplica::Start(
-      {.raft = raft, .hash_check = options_.hash_check, .known_level = options_.known_level},
-      *identity.birth, identity.self()->id(), env, {log_, hub_});
+  return MetaReplica::Start({.raft = raft,
+                             .hash_check = options_.hash_check,
+                             .known_level = options_.known_level,
+                             .born_in_this_process = started_empty_},
+                            *identity.birth, identity.self()->id(), env, {log_, hub_});
 }
 
 void MetaServer::OnMemberStarted() {

@@ -56,6 +56,7 @@ class MetaServer final : public member::MemberServer {
   }
 
   const MetaOptions options_;
+  const bool started_empty_ = !directory().identity().birth.has_value();
   StateHub hub_;
   CatalogLog log_;
   Reports reports_;

@@ -166,6 +166,14 @@ grpc::ServerUnaryReactor* MetaService::ForgetCommands(grpc::CallbackServerContex
   });
 }
 
+grpc::ServerUnaryReactor* MetaService::FinalizeUpgrade(
+    grpc::CallbackServerContext* context, const metapb::FinalizeUpgradeRequest* request,
+    metapb::FinalizeUpgradeReply*) {
+  return RunOn(parts_.long_calls, context, [this, request](SteadyTime deadline) {
+    return parts_.operations.FinalizeUpgrade(*request, deadline);
+  });
+}
+
 grpc::ServerUnaryReactor* MetaService::ReportProxy(grpc::CallbackServerContext* context,
                                                    const metapb::ReportProxyRequest* request,
                                                    metapb::ReportProxyReply*) {

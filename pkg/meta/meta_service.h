@@ -69,6 +69,9 @@ class MetaService final : public metapb::Meta::CallbackService {
   grpc::ServerUnaryReactor* ListCrossSlot(grpc::CallbackServerContext* context,
                                           const metapb::ListCrossSlotRequest* request,
                                           metapb::ListCrossSlotReply* reply) override;
+  grpc::ServerUnaryReactor* FinalizeUpgrade(grpc::CallbackServerContext* context,
+                                            const metapb::FinalizeUpgradeRequest* request,
+                                            metapb::FinalizeUpgradeReply* reply) override;
   grpc::ServerUnaryReactor* ForgetCommands(grpc::CallbackServerContext* context,
                                            const metapb::ForgetCommandsRequest* request,
                                            metapb::ForgetCommandsReply* reply) override;

@@ -14,6 +14,7 @@
 #include "pkg/meta/recovery_rules.h"
 #include "pkg/rpc/ask_leader.h"
 #include "pkg/rpc/refusals.h"
+#include "pkg/shard/feature_versions.h"
 #include "pkg/shard/group_name.h"
 #include "pkg/shard/group_state.h"
 #include "pkg/shard/rescues.h"
@@ -183,6 +184,11 @@ absl::Status Operations::ChangeMembers(const memberpb::ChangeMembersRequest& req
   KDB_ASSIGN_OR_RETURN(StatePtr state, Fresh(request.cluster_id(), deadline));
   KDB_ASSIGN_OR_RETURN(std::vector<std::string> members, MembersOf(*state, request.gid()));
   KDB_RETURN_IF_ERROR(CheckAddress(state->catalog(), request));
+  if (request.has_add() || request.has_replace()) {
+    const std::string& joins =
+        request.has_add() ? request.add().address() : request.replace().address();
+    KDB_RETURN_IF_ERROR(CheckMayJoin(admin_, state->catalog(), request.gid(), {joins}));
+  }
   memberpb::ChangeMembersRequest named = request;
   named.set_cluster_id(state->catalog().cluster_id());
   return rpc::AskLeader(members, [&](const std::string& address, std::string* hint) {
@@ -235,6 +241,14 @@ absl::StatusOr<uint64_t> Operations::Report(const metapb::ReportRequest& request
   return log_.Propose(command, deadline);
 }
 
+absl::Status Operations::FinalizeUpgrade(const metapb::FinalizeUpgradeRequest& request,
+                                         SteadyTime deadline) {
+  KDB_ASSIGN_OR_RETURN(const StatePtr state, Fresh(request.cluster_id(), deadline));
+  if (shard::IsFinalized(LevelOf(state->catalog()))) return absl::OkStatus();
+  KDB_RETURN_IF_ERROR(reconciler_.finalizer().CheckReady(state->catalog(), log_.leadership().term));
+  return reconciler_.FinalizeUpgrade(deadline);
+}
+
 absl::StatusOr<uint64_t> Operations::Recover(const catalog::Catalog& catalog, uint64_t index_base,
                                              SteadyTime deadline) {
   if (catalog.cluster_id().empty()) return absl::InvalidArgumentError("the call has no catalog");
@@ -249,6 +263,10 @@ absl::StatusOr<uint64_t> Operations::Recover(const catalog::Catalog& catalog, ui
     return absl::UnavailableError(
         "not every meta server has told the leader that it supports recovery: check that all of "
         "them are up, reach each other, and run this release");
+  }
+  if (AwaitsRecovery(*hub_.Latest()) && shard::IsFinalized(LevelOf(catalog))) {
+    KDB_RETURN_IF_ERROR(reconciler_.finalizer().CheckSuccessors(hub_.Latest()->catalog()));
+    KDB_RETURN_IF_ERROR(reconciler_.FinalizeUpgrade(deadline));
   }
   absl::StatusOr<uint64_t> version = log_.Propose(command, deadline);
   reconciler_.Kick();
@@ -290,6 +308,7 @@ absl::Status Operations::RegisterServers(uint64_t gid, const std::vector<std::st
         fmt::format("another call has just created group {}: retry this one", gid));
   }
   KDB_RETURN_IF_ERROR(members.status());
+  KDB_RETURN_IF_ERROR(CheckMayJoin(admin_, state->catalog(), gid, addresses));
   metalog::Command command;
   command.mutable_register_group()->set_gid(gid);
   command.mutable_register_group()->mutable_members()->Assign(members->begin(), members->end());

@@ -47,6 +47,7 @@ class Operations {
   absl::Status ForgetCommands(const metapb::ForgetCommandsRequest& request, SteadyTime deadline);
   absl::Status TransferLeader(const metapb::TransferLeaderRequest& request, SteadyTime deadline);
   // Errors as proto/meta.proto says.
+  absl::Status FinalizeUpgrade(const metapb::FinalizeUpgradeRequest& request, SteadyTime deadline);
   absl::Status Cordon(const metapb::CordonRequest& request, SteadyTime deadline);
   absl::Status Uncordon(const metapb::UncordonRequest& request, SteadyTime deadline);
   // Handed on to the group's leader, with its errors (proto/member.proto).

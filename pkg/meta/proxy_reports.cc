@@ -125,6 +125,7 @@ absl::Status ProxyReports::Record(const metapb::ReportProxyRequest& report) {
   if (report.has_catalog_version()) kept.counted.set_catalog_version(report.catalog_version());
   if (report.host().size() <= kMaxText) kept.counted.set_host(report.host());
   kept.counted.set_runs_rounds(report.runs_rounds());
+  kept.counted.set_known_apply_level(report.known_apply_level());
   kept.counted.set_commands(report.commands());
   kept.counted.set_round_commands(report.round_commands());
   for (const metapb::RoundPattern& pattern : report.patterns()) {
@@ -155,6 +156,20 @@ void ProxyReports::ForgetSilentLocked() {
 
 bool ProxyReports::HasHeardAllLocked(uint64_t term) const {
   return term == term_ && clock_.Now() - hears_all_since_ >= kHearAllWithin;
+}
+
+bool ProxyReports::HasHeardAll(uint64_t term) {
+  MutexLock lock(mu_);
+  return HasHeardAllLocked(term);
+}
+
+std::optional<std::string> ProxyReports::HostBelow(uint32_t apply_level) {
+  MutexLock lock(mu_);
+  for (const auto& [_, report] : reports_) {
+    if (clock_.Now() - report.at > kHearAllWithin) continue;
+    if (report.counted.known_apply_level() < apply_level) return report.counted.host();
+  }
+  return std::nullopt;
 }
 
 void ProxyReports::FillHotKeys(metapb::ListWeightsReply& reply) {

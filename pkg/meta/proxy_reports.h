@@ -6,6 +6,7 @@
 #include <chrono>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 
@@ -61,6 +62,11 @@ class ProxyReports {
   void FillHotKeys(metapb::ListWeightsReply& reply);
   // Adds the proxies and their catalog versions.
   void FillSurvey(uint64_t term, rescuepb::SurveyReply& reply);
+  // Whether this leader has led long enough to hear every running proxy.
+  bool HasHeardAll(uint64_t term);
+  // Returns the host of a running proxy that does not support `apply_level`. Releases before 0.7.0
+  // give an empty host.
+  std::optional<std::string> HostBelow(uint32_t apply_level);
 
  private:
   struct Report {

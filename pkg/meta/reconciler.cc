@@ -8,8 +8,11 @@
 
 #include "pkg/base/status.h"
 #include "pkg/meta/catalog_rules.h"
+#include "pkg/meta/founders.h"
 #include "pkg/meta/moves/move_plans.h"
+#include "pkg/meta/recovery_rules.h"
 #include "pkg/rpc/ask_leader.h"
+#include "pkg/shard/feature_versions.h"
 #include "pkg/shard/group_name.h"
 
 namespace kdb::meta {
@@ -41,14 +44,12 @@ Reconciler::Reconciler(const ReconcilerOptions& options, CatalogLog& log, StateH
           "kdb_meta_balance_slot_too_heavy",
           "1 if the balancer finds a slot too heavy for any group; 0 unless this server leads")),
       balancer_(options.balance),
+      finalizer_(options.finalize, reports.proxies, admin, clock, logger_, metrics),
       passes_(executor) {}
 
 void Reconciler::Start(const catalog::BirthCertificate& birth, raft::NodeId self) {
   // That of a later member is its own: founders refuse it.
-  const bool founder = std::any_of(
-      birth.members().begin(), birth.members().end(),
-      [self](const auto& m) { return m.id() == self && m.role() == catalog::Member::VOTER; });
-  if (founder) passes_.Post([this, birth] { meta_birth_ = birth; });
+  if (IsFounder(birth, self)) passes_.Post([this, birth] { meta_birth_ = birth; });
   Kick();
 }
 
@@ -82,18 +83,21 @@ bool Reconciler::Pass() {
   const StatePtr state = hub_.Latest();
   const bool leads = leadership.role == raft::Role::kLeader && state != nullptr;
   ShowMoves(leads ? state.get() : nullptr);
+  if (state != nullptr) finalizer_.Show(state->catalog(), leads);
   if (!leads) return true;
   if (std::exchange(term_, leadership.term) != leadership.term) {
     told_.clear();
     logged_commands_.clear();
     cordons_ = {};
     balancer_.StartOver();
+    finalizer_.StartOver();
     reports_.groups.ForgetEmpty();
     reports_.proxies.StartLeading(term_);
     MutexLock lock(mu_);
     trouble_.clear();
   }
-  return ReconcileAll(*state);
+  const bool done = ReconcileAll(*state);
+  return FinalizeIfDue().ok() && done;
 }
 
 bool Reconciler::ReconcileAll(const metalog::State& state) {
@@ -197,6 +201,25 @@ absl::Status Reconciler::Balance(const catalog::Catalog& catalog) {
     balance_moves_.Increment();
     logger_->info("balancing: {}", command->start_balance_move().reason());
   }
+  return absl::OkStatus();
+}
+
+absl::Status Reconciler::FinalizeIfDue() {
+  if (!finalizer_.IsSurveyDue(hub_.Latest()->catalog())) return absl::OkStatus();
+  // A stale catalog could lack a member.
+  KDB_RETURN_IF_ERROR(log_.Barrier(clock_.Now() + kCallTimeout));
+  const StatePtr state = hub_.Latest();
+  const bool due = !AwaitsRecovery(*state) && finalizer_.IsSurveyDue(state->catalog()) &&
+                   finalizer_.Step(state->catalog(), term_);
+  return due ? FinalizeUpgrade(clock_.Now() + kCallTimeout) : absl::OkStatus();
+}
+
+absl::Status Reconciler::FinalizeUpgrade(SteadyTime deadline) {
+  metalog::Command command;
+  command.mutable_raise_level()->set_level(shard::kFinalized.meta);
+  KDB_RETURN_IF_ERROR(log_.Propose(command, deadline).status());
+  logger_->info("finalized the upgrade: a rollback to {} is no longer possible",
+                shard::kBeforeFinalization.release);
   return absl::OkStatus();
 }
 
@@ -326,6 +349,7 @@ absl::Status Reconciler::DeliverSlots(const std::string& cluster_id, const catal
   request.mutable_slots()->CopyFrom(assignment.slots());
   request.set_epoch(assignment.epoch());
   request.set_assignment(assignment.index());
+  request.set_finalized(shard::IsFinalized(hub_.Latest()->catalog().apply_level()));
   KDB_RETURN_IF_ERROR(rpc::AskLeader(LeaderFirst(group, group.leader()),
                                      [&](const std::string& address, std::string* hint) {
                                        KDB_RETURN_IF_ERROR(hub_.stopped());

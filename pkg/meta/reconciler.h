@@ -5,7 +5,7 @@
 //
 // One pass is an ordered list of idempotent tasks: cordons that lapse; the plan that is due; groups
 // that have drained; commands to remember; the balancer; meta's own certificate; then for each
-// group: certificate, joined, leader, slots.
+// group: certificate, joined, leader, slots; last, the finalization of an upgrade.
 #pragma once
 
 #include <chrono>
@@ -26,6 +26,7 @@
 #include "pkg/meta/cordons.h"
 #include "pkg/meta/group_reports.h"
 #include "pkg/meta/proxy_reports.h"
+#include "pkg/meta/upgrade/finalizer.h"
 #include "pkg/obs/log.h"
 #include "pkg/obs/metrics.h"
 #include "pkg/rpc/admin_calls.h"
@@ -36,6 +37,7 @@ struct ReconcilerOptions {
   std::chrono::milliseconds interval{500};  // between passes when nothing kicks
   std::chrono::milliseconds retry{200};     // a pass that left work is followed by another
   balance::BalancerOptions balance = {};
+  FinalizerOptions finalize = {};
 };
 
 // Holds the reports that groups and proxies sent to this server while it led.
@@ -65,6 +67,9 @@ class Reconciler {
   // Why the group's last pass did not finish its work; OK when it did, or was not tried.
   absl::Status Trouble(uint64_t gid) const;
   AutoBalance& balancer() { return balancer_; }
+  Finalizer& finalizer() { return finalizer_; }
+  // Logs the raise, without any check. Errors as CatalogLog::Propose.
+  absl::Status FinalizeUpgrade(SteadyTime deadline);
 
  private:
   // Instead of the one that was planned before.
@@ -78,6 +83,7 @@ class Reconciler {
   absl::Status RetireDrained(const metalog::State& state);
   absl::Status RememberCommands(const catalog::Catalog& catalog);
   absl::Status Balance(const catalog::Catalog& catalog);
+  absl::Status FinalizeIfDue();
   // nullptr: this server does not lead.
   void ShowMoves(const metalog::State* state);
   void FindSilent(const metalog::State& state);
@@ -105,6 +111,7 @@ class Reconciler {
   obs::Counter& balance_moves_;
   obs::Gauge& slot_too_heavy_;
   AutoBalance balancer_;
+  Finalizer finalizer_;
 
   // Of the passes.
   catalog::BirthCertificate meta_birth_;          // empty: the founders have theirs

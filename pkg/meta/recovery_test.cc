@@ -101,10 +101,8 @@ TEST_F(RecoveryRulesTest, ABadCatalogChangesNothing) {
   EXPECT_EQ(state_.SerializeAsString(), before);
 }
 
-TEST(RecoveryCallTest, ANewGroupServesNothingUntilItHasTheCatalog) {
-  TestCluster cluster(1);
-  FakeKv kv;
-  kv.Lead(true, 1);
+// Makes the only server the successor of a lost meta group.
+void FoundAgain(TestCluster& cluster) {
   const std::string address = cluster.addresses()[0];
   rpc::AdminClient admin;
   catalog::BirthCertificate birth = MetaBirth();
@@ -113,9 +111,16 @@ TEST(RecoveryCallTest, ANewGroupServesNothingUntilItHasTheCatalog) {
   birth.mutable_members(0)->set_address(address);
   birth.mutable_members(0)->set_uuid(admin.Identify({address}, kPatience)[0]->uuid());
   ASSERT_TRUE(admin.AcceptBirth({address}, birth, kPatience)[0].ok());
+}
+
+TEST(RecoveryCallTest, ANewGroupServesNothingUntilItHasTheCatalog) {
+  TestCluster cluster(1);
+  FakeKv kv;
+  kv.Lead(true, 1);
+  FoundAgain(cluster);
   cluster.process(0).Upgrade(kApplyLevel);  // a restart changes nothing
 
-  const auto channel = rpc::NewChannel(address, "test");
+  const auto channel = rpc::NewChannel(cluster.addresses()[0], "test");
   const auto stub = metapb::Meta::NewStub(channel);
   const auto refused = [](const grpc::Status& status) {
     return status.error_message().find("kdbctl recover") != std::string::npos;
@@ -144,6 +149,35 @@ TEST(RecoveryCallTest, ANewGroupServesNothingUntilItHasTheCatalog) {
   // Group 2 gets first slots although its certificate is not known.
   ASSERT_EQ(cluster.client().Move(2, {10}, kPatience), absl::OkStatus());
   EXPECT_GT(kv.owned().at(0).assignment(), kTestIndexBase);
+  EXPECT_EQ(cluster.Catalog().apply_level(), shard::kBeforeFinalization.meta);
+  EXPECT_FALSE(kv.owned().at(0).finalized());
+}
+
+TEST(RecoveryCallTest, AFinalizedCatalogNeedsNewServersAndStaysFinalized) {
+  TestCluster cluster(1, shard::kBeforeFinalization.meta);
+  FakeKv kv;
+  kv.Lead(true, 1);
+  FoundAgain(cluster);
+  recoverypb::RecoverRequest request;
+  *request.mutable_catalog() = LostCatalog(kv.address());
+  request.mutable_catalog()->set_apply_level(shard::kFinalized.meta);
+  request.mutable_catalog()->mutable_groups(0)->set_members_index(1);
+  request.set_index_base(kTestIndexBase);
+  const auto stub = recoverypb::Recovery::NewStub(rpc::NewChannel(cluster.addresses()[0], "test"));
+  const auto recover = [&] {
+    grpc::ClientContext context;
+    recoverypb::RecoverReply reply;
+    return stub->Recover(&context, request, &reply);
+  };
+  Eventually("the refusal", [&] {
+    return recover().error_message().find("runs an older release") != std::string::npos;
+  });
+  cluster.process(0).Upgrade(kApplyLevel);
+  Eventually("the recovery", [&] { return recover().ok(); });
+  EXPECT_EQ(cluster.Catalog().apply_level(), shard::kFinalized.meta);
+  EXPECT_EQ(cluster.client().FinalizeUpgrade(kPatience), absl::OkStatus());
+  ASSERT_EQ(cluster.client().Move(2, {10}, kPatience), absl::OkStatus());
+  EXPECT_TRUE(kv.owned().at(0).finalized());
 }
 
 TEST(BootstrapTest, ItTakesAClusterIdAndAHashSeedOnce) {

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "pkg/shard/feature_versions.h"
+
 namespace kdb::proxy {
 
 void CrossSlotTotals::Add(const routing::CrossSlotTally& more) {
@@ -40,6 +42,7 @@ void CrossSlotReporter::Turn(Clock::Duration uptime, const CatalogsInForce& cata
     for (const std::string& example : row.examples) count.add_examples(example);
   }
   request.set_runs_rounds(true);
+  request.set_known_apply_level(shard::kFinalized.groups);
   request.set_commands(tally.commands());
   request.set_round_commands(tally.round_commands());
   for (const routing::CrossSlotTally::Pattern& pattern : tally.patterns()) {

@@ -1,4 +1,4 @@
-// Bounds of pub/sub. docs/pubsub.md tells users about them.
+// Bounds of pub/sub. docs/commands.md tells users about them.
 #pragma once
 
 #include <chrono>

@@ -2,11 +2,18 @@
 
 #include <fmt/format.h>
 
+#include "pkg/shard/feature_versions.h"
+
 namespace kdb::routing {
 namespace {
 
 constexpr std::string_view kInternal = "kdb.";
-constexpr std::string_view kNotYet = "is not available yet: the upgrade of shard group";
+
+std::string NotYetText(std::string_view command, uint64_t gid) {
+  if (command.starts_with(kInternal)) command.remove_prefix(kInternal.size());  // as for WATCH
+  return fmt::format("'{}' is not available yet: the upgrade of shard group {} is not finished",
+                     command, gid);
+}
 
 std::string What(Awaited awaited, std::string_view where) {
   switch (awaited) {
@@ -134,14 +141,15 @@ std::string AbandonedText(uint64_t gid, bool in_round) {
 }
 
 std::string UpgradeReply(std::string_view command, uint64_t gid) {
-  if (command.starts_with(kInternal)) command.remove_prefix(kInternal.size());  // WATCH asks so
-  return fmt::format("-ERR '{}' {} {} is not finished\r\n", command, kNotYet, gid);
+  return fmt::format("-ERR {}\r\n", NotYetText(command, gid));
 }
 
 std::string UpgradeReply(const redis::Command& command, uint32_t level, uint64_t gid) {
-  if (command.level > level || command.form_level <= level) return UpgradeReply(command.name, gid);
-  return fmt::format("-ERR this form of '{}' {} {} is not finished\r\n", command.name, kNotYet,
-                     gid);
+  const bool form = command.level <= level && command.form_level > level;
+  // At this level, only the features of a finalized cluster are missing.
+  const bool awaits_finalization = level == shard::kBeforeFinalization.groups;
+  return fmt::format("-ERR {}{}{}\r\n", form ? "this form of " : "", NotYetText(command.name, gid),
+                     awaits_finalization ? "; run kdbctl upgrade finalize" : "");
 }
 
 std::string LongKeyReply(size_t bytes, size_t limit) {

@@ -5,6 +5,7 @@
 
 #include "pkg/base/apply_levels.h"
 #include "pkg/routing/router_fixture_test.h"
+#include "pkg/shard/feature_versions.h"
 
 namespace kdb::routing {
 namespace {
@@ -50,6 +51,11 @@ TEST(RouterErrors, Others) {
   EXPECT_EQ(UpgradeReply("getex", 2),
             "-ERR 'getex' is not available yet: the upgrade of shard group 2 is not finished\r\n");
   EXPECT_TRUE(UpgradeReply("kdb.watch", 2).starts_with("-ERR 'watch' is not available yet"));
+  redis::Command later{};
+  later.name = "later";
+  later.level = shard::kFinalized.groups;
+  EXPECT_TRUE(UpgradeReply(later, shard::kBeforeFinalization.groups, 2)
+                  .ends_with("is not finished; run kdbctl upgrade finalize\r\n"));
   EXPECT_EQ(LongTransactionReply(50, 40),
             "-ERR a transaction of 50 bytes exceeds the limit of 40 bytes; nothing was executed. "
             "Send fewer commands at once\r\n");

@@ -53,6 +53,7 @@ constexpr Rule kMethods[] = {
     {"/kdb.metapb.Meta/ListMoves", kAdmins | kProxy},
     {"/kdb.metapb.Meta/ListWeights", kAdmins | kProxy},
     {"/kdb.metapb.Meta/ListCrossSlot", kAdmins},
+    {"/kdb.metapb.Meta/FinalizeUpgrade", kAdmins, kAudited},
     {"/kdb.metapb.Meta/ForgetCommands", kAdmins, kAudited},
     {"/kdb.metapb.Meta/ListUsers", kAdmins | kProxy},
     {"/kdb.metapb.Meta/ChangeUsers", kAdmins | kProxy, kAudited},

@@ -1,4 +1,4 @@
-// Which roles may use which gRPC method and which stream. docs/tls.md shows the same table.
+// Which roles may use which gRPC method and which stream. The security reference lists them.
 #pragma once
 
 #include <cstdint>

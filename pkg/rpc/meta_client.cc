@@ -169,6 +169,10 @@ absl::StatusOr<metapb::ListCrossSlotReply> MetaClient::ListCrossSlot(Timeout tim
   return Run(&Stub::ListCrossSlot, metapb::ListCrossSlotRequest(), timeout);
 }
 
+absl::Status MetaClient::FinalizeUpgrade(Timeout timeout) {
+  return Run(&Stub::FinalizeUpgrade, metapb::FinalizeUpgradeRequest(), timeout).status();
+}
+
 absl::Status MetaClient::ForgetCommands(const std::vector<std::string>& commands, Timeout timeout) {
   metapb::ForgetCommandsRequest request;
   request.mutable_commands()->Assign(commands.begin(), commands.end());

@@ -68,6 +68,7 @@ class MetaClient {
   absl::StatusOr<metapb::ListWeightsReply> ListWeights(bool slot_stats, Timeout timeout);
   absl::StatusOr<metapb::ListCrossSlotReply> ListCrossSlot(Timeout timeout);
   absl::Status ForgetCommands(const std::vector<std::string>& commands, Timeout timeout);
+  absl::Status FinalizeUpgrade(Timeout timeout);
   // gid 0: the meta group. `target`: a member's Raft id.
   absl::Status TransferLeader(uint64_t gid, uint64_t target, Timeout timeout);
   // Errors as proto/meta.proto says.

@@ -20,6 +20,7 @@ void AdminService::FillStatus(member::GroupMember& member, shardpb::StatusReply*
   reply->set_keys(ReplicaOf(member).ShardStats().keys);
   reply->set_expiry_hold_left_ms(
       ReplicaOf(member).ShardStats().hold.LeftMs(ReplicaOf(member).LogNowMs()));
+  reply->set_apply_level(ReplicaOf(member).apply_level());
   reply->set_bytes(member.EngineBytes());
   exec::SlotSet owned = ReplicaOf(member).owned();
   for (uint32_t slot = 0; slot < shard::kSlots; ++slot) {
@@ -47,6 +48,8 @@ grpc::ServerUnaryReactor* AdminService::OwnSlots(grpc::CallbackServerContext* co
   if (absl::Status s = (*member)->keeper().CheckLeader(); !s.ok()) {
     done(s);
   } else {
+    // A new group may lack the catalog, and its first session shall find the newest level.
+    if (request->finalized()) ReplicaOf(**member).NoteFinalized();
     ReplicaOf(**member).OwnSlots(own, done);
   }
   return reactor;

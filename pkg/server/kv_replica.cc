@@ -21,6 +21,7 @@
 #include "pkg/server/backup_source.h"
 #include "pkg/server/limits/limit_keeper.h"
 #include "pkg/server/loans/ends_loans.h"
+#include "pkg/shard/feature_versions.h"
 #include "pkg/wire/batch.h"
 #include "pkg/wire/loan.h"
 
@@ -143,6 +144,7 @@ member::LevelWatch::Parts KvReplica::ForLevels() {
           .clock = env_.clock,
           .logger = env_.logger,
           .known = options_.shard.local.known_apply_level,
+          .ceiling = shard::kBeforeFinalization.groups,
           .applied = [this] { return state_->stats().apply_level; },
           .propose =
               [this](uint32_t level, std::function<void(bool)> done) {
@@ -225,9 +227,15 @@ KvReplica::~KvReplica() {
   reads_.Revoke();
 }
 
+void KvReplica::NoteFinalized() {
+  levels_->SetCeiling(UINT32_MAX);
+  levels_->Look();
+}
+
 void KvReplica::FollowCatalog(const catalog::Catalog& catalog) {
   cordon_.Follow(catalog);
   imports_.Follow(catalog);
+  if (shard::IsFinalized(catalog.apply_level())) levels_->SetCeiling(UINT32_MAX);
 }
 
 void KvReplica::Write(std::string_view batch, ReplyDone done) {

@@ -94,8 +94,11 @@ class KvReplica final : public member::Replica, public MoveSource {
   BackupSource& backups() { return *backups_; }
   Proposer& proposer() { return proposer_; }
 
-  // Takes this member's cordon, and the moves that may still begin, from the catalog.
+  // Takes this member's cordon, the moves that may still begin, and the finalization of an upgrade
+  // from the catalog.
   void FollowCatalog(const catalog::Catalog& catalog);
+  // Lets the group reach the newest apply level. A leader proposes a raise that is due at once.
+  void NoteFinalized();
 
   bool leads() const { return leads_in_.load(std::memory_order_relaxed) != 0; }
   // Counts the large replies that are not sent yet.

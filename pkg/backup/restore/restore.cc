@@ -19,6 +19,7 @@
 #include "pkg/rpc/admin_client.h"
 #include "pkg/rpc/edit_users.h"
 #include "pkg/rpc/meta_client.h"
+#include "pkg/shard/feature_versions.h"
 
 namespace kdb::backup {
 namespace {
@@ -27,6 +28,7 @@ constexpr size_t kTimeDigits = 12;  // the last part of a UUID
 constexpr std::chrono::minutes kServersPatience{5};
 constexpr std::chrono::seconds kAskTimeout{3};
 constexpr std::chrono::seconds kChangeTimeout{60};
+constexpr std::chrono::seconds kRaisePatience{10};
 constexpr int kLeaderTries = 10;
 
 class Restorer {
@@ -177,6 +179,36 @@ class Restorer {
     return absl::OkStatus();
   }
 
+  // The records of a finalized cluster need groups that are finalized, too. A group learns that
+  // from its catalog, a moment after its birth.
+  absl::Status AwaitFeatureVersion(ImportTarget& target) {
+    const bool needed = std::ranges::any_of(result_.point.groups, [](const GroupPoint& group) {
+      return group.mark.apply_level() >= shard::kFinalized.groups;
+    });
+    if (!needed) return absl::OkStatus();
+    // This changes something only if a meta server restarted in the cluster's first moment.
+    const absl::Status finalized = meta_.FinalizeUpgrade(kChangeTimeout);
+    if (absl::IsUnimplemented(finalized)) {
+      return absl::FailedPreconditionError(
+          fmt::format("this backup needs servers of release {} or later: upgrade the servers, and "
+                      "repeat the restore",
+                      shard::kFinalized.release));
+    }
+    KDB_RETURN_IF_ERROR(finalized);
+    const wire::Import question{.move = kRestoreMove, .level = shard::kFinalized.groups};
+    const Clock::Duration deadline = clock_.Monotonic() + kRaisePatience;
+    for (const auto& [gid, _] : groups_) {
+      // The fill reports a group that stays behind, and any other error.
+      while (clock_.Monotonic() < deadline) {
+        absl::Status asked = target.Send(gid, question);
+        asked.Update(target.Drain());
+        if (!absl::IsUnimplemented(asked)) break;
+        std::this_thread::sleep_for(std::chrono::milliseconds(100));
+      }
+    }
+    return absl::OkStatus();
+  }
+
   absl::Status JoinAndFill() {
     KDB_ASSIGN_OR_RETURN(const Groups further, ChooseGroups());
     KDB_RETURN_IF_ERROR(Join(groups_));
@@ -185,6 +217,7 @@ class Restorer {
     KDB_ASSIGN_OR_RETURN(const auto table, Table());
     FrameTarget target(table, options_.tls);
     KDB_ASSIGN_OR_RETURN(FillPlan plan, Plan(target));
+    KDB_RETURN_IF_ERROR(AwaitFeatureVersion(target));
     plan.now_ms = clock_.WallMillis();
     absl::Status filled = Fill(repository_, result_.point, replay_, target, plan);
     if (plan.held_until_ms != 0) {

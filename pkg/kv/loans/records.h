@@ -15,7 +15,9 @@ namespace kdb::kv {
 // Returns the level that last changed the format of a slot's records, as of an apply level with
 // loans. Groups with the same one can share a round.
 constexpr uint32_t RecordLevel(uint32_t apply_level) {
-  return apply_level >= kHoldLevel && apply_level <= kClockLevel ? kLoanLevel : apply_level;
+  constexpr uint32_t kNewestWithSameRecords = 14;
+  return apply_level >= kHoldLevel && apply_level <= kNewestWithSameRecords ? kLoanLevel
+                                                                            : apply_level;
 }
 
 // Whether the key belongs to a slot's data, and has the length of its kind.

@@ -207,6 +207,7 @@ TEST_F(MoveCallsTest, SlotsMoveOnlyAfterTheLastMetaServerIsUpgraded) {
   EXPECT_THAT(Move(2, {3, 4}), IsRefusedWith("slot 3 belongs to group 1, and slots cannot move "
                                              "while a meta server runs an older release"));
   EXPECT_THAT(SetGroups({1}), IsRefusedWith("a meta server runs an older release"));
+  EXPECT_THAT(meta().FinalizeUpgrade(kPatience), IsRefusedWith("the upgrade is not finalized"));
   EXPECT_EQ(meta().CancelMoves(0, kPatience)->cancelled(), 0u);
   EXPECT_EQ(Move(2, {4}), absl::OkStatus());
   EXPECT_TRUE(absl::IsNotFound(meta().Leave(9, kPatience)));
@@ -215,7 +216,8 @@ TEST_F(MoveCallsTest, SlotsMoveOnlyAfterTheLastMetaServerIsUpgraded) {
   EXPECT_THAT(Catalog().retired(), IsEmpty());
 
   cluster_->process(2).Upgrade(kApplyLevel);
-  Eventually("the raise", [&] { return Catalog().apply_level() == kApplyLevel; });
+  Eventually("the raise",
+             [&] { return Catalog().apply_level() == shard::kBeforeFinalization.meta; });
   EXPECT_EQ(Move(2, {3}), absl::OkStatus());
   EXPECT_THAT(meta().ListMoves(kPatience)->catalog().retired(), ElementsAre(3));
 }

@@ -117,9 +117,9 @@ absl::Status Operations::ListMoves(const metapb::ListMovesRequest& request, Stea
     *view->mutable_move() = move;
     *view->mutable_progress() = reports_.groups.ProgressOf(move);
   }
-  for (const metapb::GroupUsage& usage : reports_.groups.Usage(catalog)) {
-    *reply->add_groups() = usage;
-  }
+  const std::vector<metapb::GroupUsage> groups = reports_.groups.Usage(catalog);
+  reply->mutable_groups()->Add(groups.begin(), groups.end());
+  *reply->mutable_upgrade() = reconciler_.finalizer().Status(catalog, groups);
   return absl::OkStatus();
 }
 
