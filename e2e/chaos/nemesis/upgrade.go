@@ -18,6 +18,12 @@ const MixedOpMemory = "8MiB"
 // A leader that does not know this apply level needs a client write every second while fields expire.
 const safeExpiryLevel = 8
 
+// From this apply level on, the groups wait until the upgrade is finalized.
+const finalizedLevel = 14
+
+// Meta's leader needs 12 s to hear all proxies, and starts over after a failover.
+var finalizeLimit = cluster.Scaled(90 * time.Second)
+
 const loadBetweenSteps = 3 * time.Second
 
 // Upgraded is what an upgrade has shown.
@@ -55,6 +61,9 @@ func (n *Nemesis) Upgrade(ctx context.Context, old, fresh string, result *Upgrad
 			return err
 		}
 	}
+	if err := u.finalize(ctx); err != nil {
+		return err
+	}
 	if err := n.cluster.AwaitLevel(ctx, result.To); err != nil {
 		return err
 	}
@@ -74,6 +83,15 @@ func (n *Nemesis) Upgrade(ctx context.Context, old, fresh string, result *Upgrad
 		}
 	}
 	return u.guardedStretch(ctx, n.restartAndLag)
+}
+
+func (u upgrade) finalize(ctx context.Context) error {
+	if u.result.To < finalizedLevel {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, finalizeLimit)
+	defer cancel()
+	return u.cluster.Insist(ctx, "upgrade", "finalize", "--yes")
 }
 
 func (u upgrade) rollMembers(ctx context.Context) error {
