@@ -258,3 +258,15 @@ upgrade-test:  ## a rolling upgrade under load from the programs in OLD=dir to N
 	$(call build_preset,release,kdb-draw)
 	@cd e2e/chaos && CGO_ENABLED=0 go build -mod=readonly -o $(CURDIR)/build/kdb-chaos .
 	@build/kdb-chaos run --dir build/upgrade --upgrade-from "$(OLD)" $(if $(NEW),--binaries "$(NEW)") $(if $(SEED),--seed $(SEED))
+
+# The commit of the release that an upgrade can go back to: 0.8.0.
+PREVIOUS_COMMIT := 7e96acb7
+PREVIOUS := build/previous/$(PREVIOUS_COMMIT)
+.PHONY: previous-release downgrade-test
+previous-release: build-deps  ## the programs of the previous release, built once from its commit: build/previous/COMMIT/bin
+	@scripts/previous_release.sh $(PREVIOUS_COMMIT) $(PREVIOUS) $(JOBS)
+	@echo $(PREVIOUS)/bin
+
+downgrade-test: build-deps $(if $(OLD),,previous-release)  ## upgrade from the previous release under load, roll back, upgrade again and finalize; OLD=dir has its programs
+	$(call build_preset,release,binaries)
+	@python3 -B -m e2e.releases.downgrade_test --build build/release --old "$(or $(OLD),$(PREVIOUS)/bin)"

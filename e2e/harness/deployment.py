@@ -91,6 +91,16 @@ def kill(servers: Sequence[Server]) -> None:
         raise Failure(f"servers have ended by themselves: see {ended}")
 
 
+def stop(servers: Sequence[Server]) -> None:
+    """Sends SIGTERM to one server after another. Fails unless each ends cleanly."""
+    for server in servers:
+        assert server.process is not None
+        server.process.terminate()
+        if code := server.process.wait(instrumented.seconds(60)):
+            raise Failure(f"{server.name} ended with {code}: see {server.log}")
+        server.process = None
+
+
 def wipe(servers: Sequence[Server]) -> None:
     """They come back on empty directories, at their old addresses."""
     kill(servers)

@@ -220,4 +220,5 @@ def clusters(test):
     return play_all(test, [lambda archive=archive: open_cluster(test, archive) for archive in archives])
 
 
-run(clusters, lambda parser: parser.add_argument("--add", metavar="NAME", help="keep a cluster of this build under that name"))
+if __name__ == "__main__":
+    run(clusters, lambda parser: parser.add_argument("--add", metavar="NAME", help="keep a cluster of this build under that name"))

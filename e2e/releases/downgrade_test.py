@@ -1,0 +1,358 @@
+"""Upgrades the real programs of the previous release under load, rolls back, upgrades again and finalizes. README.md lists the steps."""
+
+import copy
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import time
+
+from e2e.harness import instrumented, play_all, run, snapshots
+from e2e.harness.backups import Archive, EmptyServers, Tool, expect_keys, fill, keys_of, rest_of, run_all
+from e2e.harness.cluster import Failure, die_with_parent, free_ports, wait_for
+from e2e.harness.deployment import Deployment, addresses, await_probe, await_replicas, kill, start, stop, wipe
+from e2e.harness.standalone import Standalone
+from e2e.harness.two_groups import expect
+from e2e.releases.contents import flushed, unflushed
+from e2e.releases.loads import SETUP, STEADY_DATABASES
+from e2e.releases.sharing import check_sharing, limits, write_sharing
+from e2e.releases.stored import write, write_collections
+from e2e.releases.traffic import Traffic
+from e2e.releases.upgrades import BEFORE, FINALIZE, Upgrade, kv_servers
+
+PROGRAMS = ("kdb-kv", "kdb-meta", "kdb-proxy", "kdbctl", "kdb-backup")
+TOO_OLD = re.compile(r"apply level \d+.* only.*|was written by release.*")
+
+
+def previous_release(test):
+    """Returns a Test with which the harness runs the programs of --old."""
+    programs = pathlib.Path(test.args.old).resolve()
+    if lacking := [name for name in PROGRAMS if not (programs / name).is_file()]:
+        raise Failure(f"{programs} lacks {', '.join(lacking)}: make previous-release builds the programs")
+    old = copy.copy(test)
+    old.build = test.work / "previous"
+    old.build.mkdir()
+    (old.build / "bin").symlink_to(programs)
+    return old
+
+
+def contents(client):
+    return keys_of(client, STEADY_DATABASES) | {(-1, b"scripts, functions, settings and users"): rest_of(client)}
+
+
+def install(server, release):
+    server.program = release.build / "bin" / server.program.name
+
+
+class ShortLogs(Deployment):
+    """A few MiB of writes cause flushes, and a member that misses those writes needs a snapshot."""
+
+    LOG_FLAGS = ["--log-keep=2MiB", "--log-hold=4MiB", "--flush-log=1MiB", "--segment-size=1MiB", "--hash-check=10s"]
+
+
+class Rehearsal:
+    """The steps on one cluster. A release is the Test that has the release's programs."""
+
+    def __init__(self, new, old, cluster):
+        self.new, self.old, self.cluster, self.say = new, old, cluster, new.say
+        self.traffic = Traffic([proxy.port for proxy in cluster.proxies])
+        self.sharing = {}
+
+    @property
+    def upgrade(self):
+        return Upgrade.of_cluster(self.new, self.cluster)
+
+    def tool(self, release):
+        return Tool(release, release.work / "store", addresses(self.cluster.meta))
+
+    def start_all(self):
+        for servers in (self.cluster.meta + kv_servers(self.cluster), self.cluster.proxies):
+            start(servers)
+            await_probe(servers, "/readyz")
+
+    def restart(self, server, release, end=stop):
+        end([server])
+        install(server, release)
+        start([server])
+        await_probe([server], "/readyz")
+
+    def roll(self, release, leave=()):
+        """Kills one follower of each group, so that the next program replays a log. All other servers get SIGTERM."""
+        for group in (*self.cluster.groups.values(), self.cluster.meta):
+            follower, *others = sorted((server for server in group if server not in leave), key=lambda s: s.metric("kdb_raft_is_leader"))
+            for server in (follower, *reversed(others)):
+                self.restart(server, release, kill if server is follower else stop)
+                await_replicas(group)
+                self.traffic.await_steps()
+        for proxy in self.cluster.proxies:
+            if proxy not in leave:
+                with self.traffic.avoiding(proxy.port):
+                    self.restart(proxy, release)
+        self.cluster.test, self.cluster.programs = release, release.build / "bin"
+
+    def timed_roll(self, name, release):
+        self.traffic.longest_pause_ms()
+        self.roll(release)
+        self.new.summary.setdefault("longest_pause_ms", {})[name] = pause = self.traffic.longest_pause_ms()
+        self.say(f"{name}: no error, and the longest pause was {pause} ms")
+
+    def compare_replicas(self):
+        self.cluster.ctl("compare")
+        expect("quarantined members", [s.name for s in self.cluster.meta + kv_servers(self.cluster) if s.metric("kdb_quarantined")], [])
+
+    def read(self):
+        with self.cluster.client() as client:
+            check_sharing(self.cluster.ctl, client, self.sharing)
+            return contents(client)
+
+    def create(self):
+        self.cluster.add_group(3, "0-511")
+        self.cluster.add_group(3, "512-1023")
+        await_probe(self.cluster.proxies, "/readyz")
+        write(self.cluster.proxies[0].port, [*flushed(0), *SETUP])
+        write_collections(self.cluster.proxies[0].port, "old")
+        with self.cluster.client() as client:
+            self.sharing = write_sharing(self.cluster.ctl, client)
+
+    def use_the_new_release(self):
+        write(self.cluster.proxies[0].port, unflushed())
+        with self.cluster.client() as client:
+            fill(client, elements=300)
+        self.cluster.ctl("database", "set", 4, "--max-size", "1GiB")
+        self.sharing["limits"] = limits(self.cluster.ctl)
+        self.cluster.add_group(3, "128-191,320-600")
+        self.say("group 3 has joined, and has slots")
+
+    def lead(self, server):
+        [member] = [m["id"] for m in self.cluster.ask("member", "list", 1)["members"] if m["address"] == server.address]
+        wait_for(f"{server.name} to lead", lambda: self.cluster.try_ctl("transfer-leader", 1, member).returncode == 0, 30, step=0.2)
+
+    def send_snapshot(self, leader, follower, release):
+        self.lead(leader)
+        kill([follower])
+        for _ in range(8):
+            flushes = leader.metric("kdb_raft_flushes_total")
+            write(self.cluster.proxies[0].port, [("SELECT", 4), *(("SET", n % 4, snapshots.VALUE) for n in range(20))])
+            wait_for("a flush", lambda flushes=flushes: leader.metric("kdb_raft_flushes_total") > flushes, 60, step=0.1)
+        self.restart(follower, release, kill)
+        wait_for(f"a snapshot at {follower.name}", lambda: follower.metric("kdb_snapshots_installed_total"), 60, step=0.2)
+        await_replicas(self.cluster.groups[1])
+
+    def mix_releases(self):
+        first, second, third = self.cluster.leader_first(1)
+        self.send_snapshot(first, second, self.old)
+        self.send_snapshot(second, third, self.new)
+        for gid in (1, 3):
+            self.cluster.ctl("shard", "move", gid, "490-510")
+        self.compare_replicas()
+        self.restart(second, self.new)
+        self.say("snapshots and slots have passed between the releases, in both directions")
+
+    def recover_meta(self):
+        wipe(self.cluster.meta)
+        self.cluster.ctl("recover", "--meta", addresses(self.cluster.meta), "--kv", self.cluster.groups[1][0].address, "--accept-data-loss")
+        await_probe(self.cluster.meta, "/readyz")
+        self.say("meta is recovered")
+
+    def back_up(self):
+        """Returns the options of kdb-backup that choose each point, and the contents at that point."""
+        tool = self.tool(self.new)
+        tool.run("create")
+        points = [(["--backup", tool.objects("backups")[0].name], self.read())]
+        with Archive(tool) as archive:
+            archive.catch_up()
+            with self.traffic.running():
+                self.cluster.ctl("shard", "move", 2, "490-510")
+            return [*points, (["--at", archive.catch_up()], self.read())]
+
+    def restore(self, points):
+        tool = self.tool(self.old)
+        for number, (choice, wanted) in enumerate(points):
+            tool.run("verify", "--deep", *choice)
+            with EmptyServers(self.old, f"restored-{number}", (1, 1)) as target:
+                tool.run("restore", *target.flags, *choice)
+                with target.client() as client:
+                    check_sharing(target.ctl, client, self.sharing, restored=True)
+                    expect_keys(f"restored with {choice}", contents(client), wanted)
+        tool.run("create")
+        self.say("the previous release has restored the backup and the archive")
+
+    def upgrade_and_roll_back(self):
+        with self.traffic.running():
+            self.timed_roll("rolling restart of the previous release", self.old)
+            self.timed_roll("upgrade", self.new)
+            self.use_the_new_release()
+            self.mix_releases()
+        points = self.back_up()
+        with self.traffic.running():
+            self.recover_meta()
+            kill(leader := self.cluster.leader_first(2)[:1])
+            self.traffic.await_steps()
+            start(leader)
+            self.upgrade.await_waiting("delay")
+        before = self.read()
+        kill(self.cluster.servers)
+        self.start_all()
+        expect_keys("after a crash of all servers", self.read(), before)
+        with self.traffic.running():
+            self.timed_roll("rollback", self.old)
+            self.cluster.ctl("shard", "move", 3, "490-510")
+        expect_keys("after the rollback", without_loads(self.read()), without_loads(before))
+        self.compare_replicas()
+        self.restore(points)
+
+    def refuse(self, reason, words):
+        self.upgrade.await_status(waits_for=reason)
+        wait_for(f"{words!r} in the status", lambda: words in self.upgrade.status().get("text", ""), 60, step=0.5)
+        self.cluster.refused(words, "--timeout=5", *FINALIZE)
+        self.say(f"finalization is refused: {words}")
+
+    def upgrade_with_refusals(self):
+        member, proxy = self.cluster.groups[2][0], self.cluster.proxies[0]
+        self.cluster.test = self.new
+        with self.traffic.running():
+            self.cluster.refused("release", *FINALIZE)
+            self.roll(self.new, leave=(member, proxy))
+            self.refuse("old_server", f"({member.address}) runs an older release")
+            self.restart(member, self.new)
+            for server in (member, min(self.cluster.meta, key=lambda s: s.metric("kdb_raft_is_leader"))):
+                stop([server])
+                self.refuse("server_down", f"({server.address}) does not answer")
+                self.restart(server, self.new, kill)
+            self.refuse("old_proxy", "a proxy")
+            with self.traffic.avoiding(proxy.port):
+                stop([proxy])
+                self.upgrade.await_waiting("delay")  # a proxy stores nothing, so a stopped one does not count
+                self.restart(proxy, self.new, kill)
+
+    def crash_in_finalization(self, moment, await_moment):
+        """Leaves the cluster as it was before, by a copy of all directories."""
+        stored = self.cluster.meta + kv_servers(self.cluster)
+        before = self.read()
+        kill(self.cluster.servers)
+        for server in stored:
+            shutil.copytree(server.data, f"{server.data}.copy")
+        self.start_all()
+        self.upgrade.await_waiting("delay")
+        with subprocess.Popen(self.cluster.argv(*FINALIZE), stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
+                              preexec_fn=die_with_parent) as kdbctl:
+            await_moment()
+            kill(self.cluster.servers)
+            kdbctl.kill()
+        self.start_all()
+        if finalized := wait_for("the status", self.upgrade.status, 60)["finalized"]:
+            self.upgrade.await_finalized()
+        else:
+            self.upgrade.await_waiting("delay")
+        self.say(f"after a crash {moment}, the whole cluster is {'' if finalized else 'not '}finalized")
+        expect_keys(f"after a crash {moment}", self.read(), before)
+        self.traffic.branch(self.cluster.proxies[0].port).check()
+        self.compare_replicas()
+        kill(self.cluster.servers)
+        for server in stored:
+            shutil.rmtree(server.data)
+            os.rename(f"{server.data}.copy", server.data)
+        self.start_all()
+
+    def crashes(self):
+        def await_write(files):
+            now = time.time()
+            wait_for("a write of the finalization", lambda: any(file.stat().st_mtime > now for file in files), 60, step=0.001)
+
+        self.crash_in_finalization("at meta's log entry", lambda: await_write([f for s in self.cluster.meta for f in s.data.glob("log/*")]))
+        self.crash_in_finalization("at the first new catalog", lambda: await_write([s.data / "catalog" for s in kv_servers(self.cluster)]))
+
+    def refuse_the_old_program(self, server, end):
+        end([server])
+        offset = server.log.stat().st_size
+        install(server, self.old)
+        server.start()
+        code = server.process.wait(instrumented.seconds(60))
+        server.process = None
+        if not (cause := TOO_OLD.search(server.log.read_bytes()[offset:].decode())) or code <= 0:
+            raise Failure(f"the previous release ended with {code}, and must name the feature version: see {server.log}")
+        self.say(f"{server.name}: {cause[0]}")
+        self.restart(server, self.new, kill)
+
+    def finalize(self):
+        before = self.read()
+        with self.traffic.running():
+            expect("the feature versions", self.upgrade.versions(), {BEFORE})
+            self.upgrade.finalize()
+            for server in (self.cluster.groups[2][0], self.cluster.meta[0]):
+                for end in (kill, stop):  # the raise is first only in the log, and then in the state
+                    self.refuse_the_old_program(server, end)
+            self.compare_replicas()
+            with self.traffic.avoiding(self.cluster.proxies[0].port):
+                self.restart(self.cluster.proxies[0], self.old)  # an old proxy that was down may come back
+            self.tool(self.new).run("create")
+            self.tool(self.old).refused("apply level", "verify", "--deep")
+            self.recover_meta()
+            self.upgrade.await_finalized()
+            self.cluster.ctl("shard", "move", 1, "490-510")
+        expect_keys("after the finalization", without_loads(self.read()), without_loads(before))
+        self.compare_replicas()
+
+
+def without_loads(keys):
+    """The loads check their own keys."""
+    return {name: value for name, value in keys.items() if not name[1].startswith(b"{load:")}
+
+
+def cluster(new, old):
+    with ShortLogs(old, metas=3, proxies=2) as servers:
+        rehearsal = Rehearsal(new, old, servers)
+        rehearsal.create()
+        rehearsal.upgrade_and_roll_back()
+        rehearsal.upgrade_with_refusals()
+        rehearsal.crashes()
+        rehearsal.finalize()
+        new.add(steps=sum(rehearsal.traffic.steps.values()))
+
+
+def standalone(new, old):
+    """The end of a block kills the standalone."""
+    port, never = free_ports(1), {"KDB_FINALIZE_AFTER": "never"}
+    with Standalone(old, "standalone", port) as node:
+        write_collections(port, "old")
+        node.stop()
+    with Standalone(new, "standalone", port, env=never) as node, node.client() as client:
+        fill(client, elements=300)
+        Upgrade.of_standalone(new, node).await_waiting("manual")
+        wanted = contents(client)
+    with Standalone(old, "standalone", port, env=never) as node, node.client() as client:
+        expect_keys("after the rollback", contents(client), wanted)
+        run_all(client, unflushed())
+        wanted = contents(client)
+    shutil.copytree(node.dir, new.work / "by-itself")
+    with Standalone(new, "standalone", port) as node:
+        Upgrade.of_standalone(new, node).finalize()
+    with Standalone(new, "by-itself", port, "--finalize-after", "1s") as node:
+        Upgrade.of_standalone(new, node).await_finalized()
+        node.stop()
+    for name in ("standalone", "by-itself"):
+        refused = Standalone(old, name, port)
+        if refused.exit_code() == 0 or not (cause := TOO_OLD.search(refused.output())):
+            raise Failure(f"the previous release must refuse a finalized standalone, and name the cause: {refused.output()}")
+        new.say(f"{name}: {cause[0]}")
+        with Standalone(new, name, port) as node, node.client() as client:
+            expect_keys("after the refusal", contents(client), wanted)
+            Upgrade.of_standalone(new, node).await_finalized()
+
+
+SCENES = {"cluster": cluster, "standalone": standalone}
+
+
+def arguments(parser):
+    parser.add_argument("--old", required=True, help="directory of the previous release's programs")
+    parser.add_argument("--only", choices=SCENES)
+
+
+def downgrade(test):
+    old = previous_release(test)
+    play_all(test, [lambda scene=scene: scene(test, old) for name, scene in SCENES.items() if test.args.only in (None, name)])
+
+
+if __name__ == "__main__":
+    run(downgrade, arguments)

@@ -1,0 +1,78 @@
+"""Kept data waits for the finalization of its upgrade, and new data does not. The test needs no program of an earlier release."""
+
+import json
+import tarfile
+
+from e2e.harness import play_all, run
+from e2e.harness.cluster import free_ports
+from e2e.harness.deployment import Deployment, await_probe, start, stop
+from e2e.harness.standalone import Standalone
+from e2e.harness.two_groups import OK, expect
+from e2e.releases.cluster_test import HERE, check_cluster, started
+from e2e.releases.releases_test import Servers, check_data, check_members, check_writes
+from e2e.releases.upgrades import FINALIZE, FINALIZED, Upgrade
+
+
+def restart_meta(cluster, finalize_after):
+    stop(cluster.meta)
+    cluster.meta[0].flags = ["--finalize-after", finalize_after]
+    start(cluster.meta)
+    await_probe(cluster.meta, "/readyz")
+
+
+def previous_release(test):
+    """The cluster has an abandoned group, whose members never answer."""
+    with started(test, HERE / "clusters/0.8.0.tar.xz") as cluster:
+        upgrade = Upgrade.of_cluster(test, cluster)
+        restart_meta(cluster, "never")
+        upgrade.await_waiting("manual")
+        stop(cluster.groups[1])
+        restart_meta(cluster, "1s")
+        upgrade.await_status(finalized=False, waits_for="server_down")
+        cluster.refused(f"({cluster.groups[1][0].address}) does not answer", *FINALIZE)
+        start(cluster.groups[1])
+        upgrade.await_finalized()
+        check_cluster(cluster, json.loads((cluster.dir / "expected.json").read_text()))
+
+
+def first_release(test):
+    directory = test.work / "0.1.0"
+    with tarfile.open(HERE / "0.1.0.tar.xz") as kept:
+        kept.extractall(directory)
+    expected = json.loads((directory / "expected.json").read_text())
+    with Servers(test.build, directory) as servers:
+        check_members(servers, expected)
+        upgrade = Upgrade(test, servers.addresses["meta"], [servers.admins["meta"]], [servers.admins["kv"]])
+        left = upgrade.await_waiting("delay")["left_seconds"]
+        expect(f"{left} s are most of an hour", 3000 < left <= 3600, True)
+        upgrade.finalize()
+        upgrade.finalize()  # a script may repeat the command
+        check_data(servers, expected)
+        check_writes(servers)
+
+
+def check_first_command(client, upgrade):
+    expect("SET", client.run("SET", "first", 1), OK)
+    expect("the feature version at the first command", upgrade.versions(), {FINALIZED})
+    upgrade.await_finalized()
+
+
+def new_cluster(test):
+    with Deployment(test, metas=3) as cluster:
+        cluster.add_group(1, "0-1023")
+        await_probe(cluster.proxies, "/readyz")
+        with cluster.client() as client:
+            check_first_command(client, Upgrade.of_cluster(test, cluster))
+
+
+def new_standalone(test):
+    with Standalone(test, "standalone", free_ports(1), "--finalize-after", "never") as node, node.client() as client:
+        check_first_command(client, Upgrade.of_standalone(test, node))
+
+
+def finalize(test):
+    play_all(test, [lambda scene=scene: scene(test) for scene in (previous_release, first_release, new_cluster, new_standalone)])
+
+
+if __name__ == "__main__":
+    run(finalize)

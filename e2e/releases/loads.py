@@ -1,0 +1,77 @@
+"""The loads of downgrade_test.py. A feature that stores or logs something adds a function to LOADS.
+
+A load returns the commands of its step n, each with the reply that the steps 1 to n imply. So a write that was lost or repeated fails
+the next step. Each load has its own connection, and must work with both releases.
+"""
+
+from collections.abc import Callable
+
+from e2e.harness.ledger import key_in_slot
+from e2e.harness.two_groups import OK, QUEUED
+from e2e.releases.contents import FAR_MS
+from e2e.releases.sharing import CACHE, QUEUE
+
+# An error is given by its first word.
+Step = list[tuple[tuple[object, ...], object]]
+Load = Callable[[int], Step]
+
+# In STEADY_DATABASES, a load's keys begin with one of these hash tags. LOW and HIGH are in different groups, and MOVED migrates.
+LOW, MOVED, HIGH = TAGS = [f"{{{key_in_slot(slot, 'load')}}}" for slot in (10, 500, 1000)]
+BRIEF = 3  # the database whose keys expire during the test
+STEADY_DATABASES = [number for number in range(16) if number not in (CACHE, BRIEF)]  # only commands change these
+LIBRARY = "#!lua name=loads\nredis.register_function('count', function(keys) return redis.call('INCR', keys[1]) end)"
+SETUP = [("FUNCTION", "LOAD", LIBRARY), ("ACL", "SETUSER", "clerk", "on", ">clerk-secret", "~*clerk", "+@all")]
+
+
+def integer(n: int) -> bytes:
+    return b":%d" % n
+
+
+def strings(n: int) -> Step:
+    return [*((("INCR", f"{tag}counter"), integer(n)) for tag in TAGS),
+            (("APPEND", f"{MOVED}text", f"{n:500}"), integer(500 * n)),
+            (("SETBIT", f"{HIGH}bits", n, 1), b":0"), (("BITCOUNT", f"{HIGH}bits"), integer(n))]
+
+
+def collections(n: int) -> Step:
+    return [(("RPUSH", f"{MOVED}list", n), integer(n)),
+            (("HSET", f"{MOVED}hash", n, n), b":1"), (("HLEN", f"{MOVED}hash"), integer(n)),
+            (("SADD", f"{LOW}set", n), b":1"), (("SCARD", f"{LOW}set"), integer(n)),
+            (("ZADD", f"{HIGH}zset", n, n), b":1"), (("ZRANK", f"{HIGH}zset", n), integer(n - 1)),
+            (("GEOADD", f"{HIGH}places", n % 180, 50, n), b":1"), (("ZCARD", f"{HIGH}places"), integer(n))]
+
+
+def streams(n: int) -> Step:
+    key, entry = f"{MOVED}stream".encode(), b"%d-0" % n
+    return [(("XADD", key, entry, "f", "v"), entry),
+            (("XGROUP", "CREATE", key, "g", 0), OK) if n == 1 else (("XACK", key, "g", n - 1), b":1"),
+            (("XREADGROUP", "GROUP", "g", "c", "STREAMS", key, ">"), [[key, [[entry, [b"f", b"v"]]]]]), (("XLEN", key), integer(n))]
+
+
+def expiry(n: int) -> Step:
+    return [(("SELECT", BRIEF), OK), (("SET", f"brief:{n}", n, "PX", 500), OK),
+            (("HSET", "fields", n, n), b":1"), (("HPEXPIRE", "fields", 500, "FIELDS", 1, n), [b":1"]),
+            (("PEXPIRETIME", "lasting"), integer(FAR_MS + n - 1 if n > 1 else -2)), (("SET", "lasting", n, "PXAT", FAR_MS + n), OK)]
+
+
+def scripts(n: int) -> Step:
+    return [(("EVAL", "return redis.call('INCR', KEYS[1])", 1, f"{LOW}evaluated"), integer(n)),
+            (("FCALL", "count", 1, f"{MOVED}called"), integer(n))]
+
+
+def cross_shard(n: int) -> Step:
+    both = "return redis.call('INCR', KEYS[1]) + redis.call('INCR', KEYS[2])"
+    return [(("MULTI",), OK), *((("INCR", f"{tag}account"), QUEUED) for tag in TAGS), (("EXEC",), [integer(n)] * len(TAGS)),
+            (("EVAL", both, 2, f"{LOW}pair", f"{HIGH}pair"), integer(2 * n))]
+
+
+def users(n: int) -> Step:
+    return [(("AUTH", "clerk", "clerk-secret"), OK), (("INCR", f"{HIGH}clerk"), integer(n)), (("SET", "forbidden", n), b"-NOPERM")]
+
+
+def limits(n: int) -> Step:
+    return [(("SELECT", CACHE), OK), (("SET", f"cached:{n}", "v" * 4000), OK),
+            (("SELECT", QUEUE), OK), (("SET", "refused", n), b"-OOM")]
+
+
+LOADS: list[Load] = [strings, collections, streams, expiry, scripts, cross_shard, users, limits]

@@ -1,0 +1,96 @@
+"""Runs the loads of loads.py slowly, and never retries: an error or a broken connection fails the test."""
+
+import concurrent.futures
+import contextlib
+import random
+import threading
+import time
+from collections.abc import Iterator, Sequence
+
+from e2e.harness import instrumented
+from e2e.harness.cluster import wait_for
+from e2e.harness.redis_client import Client, ErrorReply
+from e2e.harness.two_groups import expect
+from e2e.releases.loads import LOADS, Load
+
+LONGEST_REST_S = 0.5  # between two steps of a load
+
+
+class Traffic:
+    """Each run continues the loads where the last run ended. Use an object from one thread."""
+
+    def __init__(self, ports: Sequence[int]) -> None:
+        self.steps = dict.fromkeys(LOADS, 0)  # the acknowledged ones
+        self._ports = list(ports)
+        self._waits: list[float] = []
+        self._tasks: list[concurrent.futures.Future[None]] = []
+
+    def _step(self, load: Load, client: Client) -> None:
+        step = load(self.steps[load] + 1)
+        sent = time.monotonic()
+        replies = client.pipeline([words for words, _ in step])
+        self._waits.append(time.monotonic() - sent)
+        for (words, wanted), reply in zip(step, replies):
+            if not (isinstance(reply, ErrorReply) and reply.split()[0] == wanted):
+                expect(f"{time.strftime('%T')}, step {self.steps[load] + 1} of {load.__name__}, {words[:2]}", reply, wanted)
+        self.steps[load] += 1
+
+    def _work(self, load: Load, stop: threading.Event) -> None:
+        while not stop.is_set():
+            ports = self._ports
+            with Client(ports[LOADS.index(load) % len(ports)], instrumented.seconds(30)) as client:
+                while not stop.wait(random.uniform(0, LONGEST_REST_S)) and ports is self._ports:
+                    self._step(load, client)
+
+    @contextlib.contextmanager
+    def running(self) -> Iterator[None]:
+        stop = threading.Event()
+        with concurrent.futures.ThreadPoolExecutor(len(LOADS)) as pool:
+            self._tasks = [pool.submit(self._work, load, stop) for load in LOADS]
+            try:
+                self.await_steps()
+                yield
+                self.await_steps()
+            finally:
+                stop.set()
+        for task in self._tasks:
+            task.result()
+
+    def await_steps(self) -> None:
+        """Returns when each load has finished a step that began after this call."""
+        before = dict(self.steps)
+
+        def done() -> bool:
+            for task in self._tasks:
+                if task.done():
+                    task.result()
+            return all(self.steps[load] > before[load] + 1 for load in LOADS)
+
+        wait_for("a step of each load", done, 60)
+
+    def check(self) -> None:
+        """Runs one more step of each load, between two runs."""
+        for load in LOADS:
+            with Client(self._ports[0], instrumented.seconds(30)) as client:
+                self._step(load, client)
+
+    def branch(self, port: int) -> "Traffic":
+        """Returns the traffic for a copy of the present data."""
+        other = Traffic([port])
+        other.steps = dict(self.steps)
+        return other
+
+    @contextlib.contextmanager
+    def avoiding(self, port: int) -> Iterator[None]:
+        """Moves the clients to the other proxies, because a proxy that stops closes its connections."""
+        ports = self._ports
+        self._ports = [other for other in ports if other != port]
+        self.await_steps()
+        yield
+        self._ports = list(ports)
+
+    def longest_pause_ms(self) -> int:
+        """Returns the longest time that a step has taken since the last call."""
+        self.await_steps()
+        waits, self._waits = self._waits, []
+        return round(1000 * max(waits))

@@ -1,0 +1,80 @@
+"""The checks that the tests of finalization share."""
+
+import json
+import pathlib
+import re
+import subprocess
+from collections.abc import Sequence
+from typing import Any
+
+from e2e.harness import Test, instrumented
+from e2e.harness.cluster import Failure, metric, wait_for
+from e2e.harness.deployment import Deployment, Server, addresses
+from e2e.harness.standalone import Standalone
+from e2e.harness.two_groups import expect
+
+BEFORE, FINALIZED = 13, 14  # the feature versions of shard groups, as in pkg/shard/feature_versions.h
+FINALIZE = ("upgrade", "finalize", "--yes")
+
+
+def kv_servers(cluster: Deployment) -> list[Server]:
+    return [server for group in cluster.groups.values() for server in group]
+
+
+class Upgrade:
+    """Watches an upgrade by today's kdbctl, and by the metrics at the servers' admin addresses."""
+
+    def __init__(self, test: Test, meta: str, meta_admins: Sequence[str], kv_admins: Sequence[str]) -> None:
+        self.argv = [str(test.build / "bin/kdbctl"), "--meta", meta, "--timeout=60"]
+        self.meta_admins, self.kv_admins = meta_admins, kv_admins
+
+    @classmethod
+    def of_cluster(cls, test: Test, cluster: Deployment) -> "Upgrade":
+        return cls(test, addresses(cluster.meta), [server.admin for server in cluster.meta], [server.admin for server in kv_servers(cluster)])
+
+    @classmethod
+    def of_standalone(cls, test: Test, node: Standalone) -> "Upgrade":
+        def admins(program: str) -> list[str]:
+            return re.findall("--admin-listen[=\0]([^\0]+)", pathlib.Path(f"/proc/{node.servers()[program]}/cmdline").read_text())
+
+        return cls(test, node.state()["meta"], admins("kdb-meta"), admins("kdb-kv"))
+
+    def _ctl(self, *args: str) -> str:
+        result = subprocess.run([*self.argv, *args], stdin=subprocess.DEVNULL, capture_output=True, text=True,
+                                timeout=instrumented.seconds(180), check=False)
+        expect(f"the exit code of kdbctl {args}, after {result.stderr!r}", result.returncode, 0)
+        return result.stdout
+
+    def status(self) -> dict[str, Any]:
+        """The result is empty while meta's leader does not answer."""
+        return json.loads(self._ctl("status", "--json"))["upgrade"] or {}
+
+    def versions(self) -> set[float]:
+        return {metric(admin, "kdb_apply_level") for admin in self.kv_admins}
+
+    def await_status(self, **wanted: Any) -> dict[str, Any]:
+        try:
+            return dict(wait_for(f"the status {wanted}", lambda: wanted.items() <= (now := self.status()).items() and now, 90, step=0.5))
+        except Failure as error:
+            raise Failure(f"{error}; the status is {self.status()}") from None
+
+    def _await_metrics(self, version: int) -> None:
+        wait_for(f"feature version {version} at all members", lambda: self.versions() == {version}, 60, step=0.2)
+        wait_for("the metric of meta", lambda: {metric(admin, "kdb_meta_upgrade_rollback_possible") for admin in self.meta_admins} ==
+                 {version == BEFORE}, 60, step=0.2)
+
+    def await_waiting(self, reason: str) -> dict[str, Any]:
+        """All servers must run. Returns the status."""
+        status = self.await_status(finalized=False, rollback_possible=True, feature_version=BEFORE, waits_for=reason)
+        self._await_metrics(BEFORE)
+        family = f'kdb_meta_upgrade_waiting{{reason="{reason}"}}'
+        wait_for(family, lambda: sum(metric(admin, family) for admin in self.meta_admins) == 1, 60, step=0.2)
+        return status
+
+    def await_finalized(self) -> None:
+        self.await_status(finalized=True, rollback_possible=False, feature_version=FINALIZED, waits_for="")
+        self._await_metrics(FINALIZED)
+
+    def finalize(self) -> None:
+        self._ctl(*FINALIZE)
+        self.await_finalized()
