@@ -11,6 +11,7 @@
 #include "pkg/rounds/random/cluster_test.h"
 #include "pkg/rounds/random/link_test.h"
 #include "pkg/routing/router.h"
+#include "pkg/shard/feature_versions.h"
 #include "pkg/testing/sim/order/workload.h"
 
 namespace kdb::rounds::random_test {
@@ -58,8 +59,13 @@ struct RunSetup {
  private:
   void DrawCluster(Random& random) {
     const uint64_t age = random.Uniform(8);
-    cluster.levels.assign(trouble.groups, age == 0 ? kPriceLevel : kv::kApplyLevel);
+    constexpr uint32_t kOld = shard::kBeforeFinalization.groups, kNew = kv::kApplyLevel;
+    constexpr uint32_t kLevels[] = {kPriceLevel, kOld, kOld, kOld, kOld, kNew, kNew, kNew};
+    cluster.levels.assign(trouble.groups, kLevels[age]);
     if (age == 1) cluster.levels[random.Uniform(trouble.groups)] = kPriceLevel;
+    // One group is the first to rise after a finalization, or the last.
+    if (age == 4) cluster.levels[seed % trouble.groups] = kNew;
+    if (age == 5) cluster.levels[seed % trouble.groups] = kOld;
     workload.walks = age > 1;
     const bool grows = trouble.moves && random.OneIn(2);
     cluster.owners = grows ? 1 + random.Uniform(trouble.groups - 1) : trouble.groups;

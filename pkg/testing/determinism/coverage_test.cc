@@ -88,14 +88,16 @@ std::string NameOf(kv::EntryKind kind) {
 
 }  // namespace
 
-Coverage::Coverage()
+Coverage::Coverage(uint32_t level)
     : rows_(testing::ShardRows()), others_{kStepLimit,      kStepBudget, kStepGarbage,
                                            kWatchHolds,     kWatchFails, kCopyEnds,
                                            kCopyRestarts,   kCopyLapses, kCopyMoves,
                                            kRemovalEnds,    kScriptKeys, kMeetsLoan,
                                            kReturnsChanges, kHeldKey,    kLibraryState,
                                            kEviction} {
-  std::erase_if(rows_, [](const redis::Command* row) { return testing::AlwaysFails(*row); });
+  std::erase_if(rows_, [level](const redis::Command* row) {
+    return row->level > level || testing::AlwaysFails(*row);
+  });
   for (const std::string_view error : kLimitErrors) others_.emplace(error);
   for (const wire::ResultCode code : kResults) others_.insert(NameOf(code));
   for (const wire::BatchCode code : kRefusals) others_.insert(NameOf(code));

@@ -14,7 +14,8 @@ namespace kdb::determinism {
 
 class Coverage {
  public:
-  Coverage();
+  // Rows above `level` do not count.
+  explicit Coverage(uint32_t level);
 
   void NoteKind(kv::EntryKind kind);
   void NoteBatch(const std::vector<wire::Op>& ops, const wire::BatchReply& reply);

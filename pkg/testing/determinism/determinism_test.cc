@@ -7,6 +7,7 @@
 #include <iterator>
 
 #include "pkg/backup/restore/log_applier.h"
+#include "pkg/shard/feature_versions.h"
 #include "pkg/testing/determinism/log_generator_test.h"
 #include "pkg/testing/determinism/warm_replica_test.h"
 #include "pkg/testing/seeds.h"
@@ -54,11 +55,10 @@ std::string Replay(const History& history, uint64_t seed) {
   return {};
 }
 
-TEST(DeterminismTest, ColdWarmAndReplayedReplicasAgree) {
-  const testing::Seeds seeds = testing::SeedsToRun(2);
+void CompareReplicas(const testing::Seeds& seeds, uint32_t last_level) {
   for (uint64_t seed = seeds.first; seed <= seeds.last; ++seed) {
     SCOPED_TRACE(fmt::format("KDB_SEED={}", seed));
-    LogGenerator generator({.seed = seed});
+    LogGenerator generator({.seed = seed, .last_level = last_level});
     const History history = generator.Generate();
     EXPECT_THAT(generator.coverage().Missing(), IsEmpty());
     EXPECT_EQ(Replay(history, seed), "") << "in the replay";
@@ -66,6 +66,14 @@ TEST(DeterminismTest, ColdWarmAndReplayedReplicasAgree) {
       ASSERT_EQ(ApplyWarm(history, seed * kWarmRuns + run), "") << "on a warm replica";
     }
   }
+}
+
+TEST(DeterminismTest, ColdWarmAndReplayedReplicasAgree) {
+  CompareReplicas(testing::SeedsToRun(1), kv::kApplyLevel);
+}
+
+TEST(DeterminismTest, UnfinalizedReplicasAgree) {
+  CompareReplicas(testing::SeedsToRun(2), shard::kBeforeFinalization.groups);
 }
 
 // A leader of release 0.3.0 writes such a log. This shows that the test above can fail, and why

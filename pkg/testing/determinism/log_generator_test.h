@@ -114,7 +114,7 @@ class LogGenerator {
   kv::LogBuilder log_;
   ColdReplica cold_;
   Outcome outcome_;  // of the newest entry
-  Coverage coverage_;
+  Coverage coverage_{options_.last_level};
   std::vector<Session> sessions_;
   exec::SlotSet owned_;
   uint64_t move_ = 10;
