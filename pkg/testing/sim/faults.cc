@@ -38,8 +38,8 @@ void Faults::Start() {
   world_.on_sent = [this](testing::EndpointId from, const raft::Message& m) { OnSent(from, m); };
   world_.hold_back = [this](auto from, const auto& send) { return HoldBack(from, send); };
   for (const PlannedFault& fault : PlanFaults(world_.scenario)) {
-    world_.loop.After(fault.at, [this, fault] {
-      if (!healed_) Inject(fault);
+    world_.loop.After(fault.at, [this, fault, pauses = pauses_] {
+      if (!healed_ && pauses == pauses_) Inject(fault);
     });
   }
 }

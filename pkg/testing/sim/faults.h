@@ -34,6 +34,8 @@ class Faults {
          std::vector<std::unique_ptr<Client>>& clients);
 
   void Start();
+  // No fault begins until the next Start, which repeats the plan. Repairs go on.
+  void Pause() { ++pauses_; }
   // No more faults; everything that broke is repaired. The power of `lost` fails, if it is not
   // null, and it does not start.
   void Heal(SimServer* lost);
@@ -109,6 +111,7 @@ class Faults {
   uint64_t stragglers_ = 0;
   std::map<size_t, int64_t> leaps_ms_;  // of the groups whose clocks are ahead
   std::vector<uint64_t> injected_;
+  uint64_t pauses_ = 0;
   bool healed_ = false;
 };
 

@@ -2,6 +2,7 @@
 
 #include "pkg/base/status.h"
 #include "pkg/server/copies/knowledge.h"
+#include "pkg/shard/feature_versions.h"
 #include "pkg/storage/write_buffer.h"
 #include "pkg/testing/engine/cold_engine.h"
 #include "pkg/testing/sim/meta_member.h"
@@ -15,7 +16,7 @@ constexpr std::chrono::milliseconds kCoolEvery{50};
 }  // namespace
 
 KvMember::KvMember(const MemberServices& services, const datadir::Identity& identity)
-    : SimMember(services, identity, services.apply_level),
+    : SimMember(services, identity),
       own_(OwnSettings::Draw(world().scenario, world().loop.random())),
       catalog_(machine().disk.files(), datadir::Paths{kDataDir}.catalog(), services_.logger,
                self_.cluster_id),
@@ -64,7 +65,7 @@ absl::StatusOr<std::unique_ptr<member::Replica>> KvMember::StartReplica(
   options.raft = raft;
   options.raft.log_cache_bytes = own_.replica.raft.log_cache_bytes;
   options.raft.lease_reads =
-      own_.replica.raft.lease_reads && services_.apply_level == kv::kApplyLevel;
+      own_.replica.raft.lease_reads && services_.apply_level >= shard::kBeforeFinalization.groups;
   // These options decide results, and a restore replays the log with those of real servers.
   if (world().scenario.backups || world().scenario.rescue) options.shard.rules = {};
   options.shard.local.known_apply_level = services_.apply_level;
@@ -74,7 +75,7 @@ absl::StatusOr<std::unique_ptr<member::Replica>> KvMember::StartReplica(
   KDB_ASSIGN_OR_RETURN(
       auto replica, server::KvReplica::Start(options, birth_, self_.id, env, machine().workers()));
   replica_ = replica.get();
-  if (world().scenario.rescue) replica_->FollowCatalog(catalog_.Get());
+  TellReplica(catalog_.Get());
   follower_ = std::make_unique<CatalogFollower>(
       world(), machine().endpoint(), [this](const auto& catalog) { OnCatalog(catalog); });
   report_ = std::make_unique<Periodic>(machine().thread(SimMachine::kBackground), kReportEvery,
@@ -101,9 +102,21 @@ void KvMember::OnLeadership() {
 void KvMember::OnCatalog(const catalog::Catalog& catalog) {
   if (!catalog_.Update(catalog)) return;
   TellMover();
-  if (!world().scenario.rescue) return;
-  replica_->FollowCatalog(catalog);
-  services_.on_catalog(catalog);
+  TellReplica(catalog);
+  if (world().scenario.rescue) services_.on_catalog(catalog);
+}
+
+// Most runs pass on only the feature version, so that late imports reach the rules of apply.
+void KvMember::TellReplica(const catalog::Catalog& catalog) {
+  if (world().scenario.rescue || world().scenario.rollbacks)
+    return replica_->FollowCatalog(catalog);
+  catalog::Catalog bare;
+  bare.set_apply_level(catalog.apply_level());
+  replica_->FollowCatalog(bare);
+}
+
+void KvMember::NoteFinalized() {
+  if (!shard::IsFinalized(catalog_.Get().apply_level())) replica_->NoteFinalized();
 }
 
 void KvMember::StartGossip() {

@@ -31,6 +31,8 @@ class KvMember final : public SimMember {
   SignalBroker& signals() { return signals_.value(); }
   // The member's role or term has changed.
   void OnLeadership();
+  // A call from meta says that the upgrade is finalized.
+  void NoteFinalized();
   void BreakMoverLinks(const std::string& why) { links_.Break(why); }
   absl::StatusOr<std::optional<catalog::Catalog>> NewerCatalog(uint64_t version) override;
 
@@ -40,6 +42,7 @@ class KvMember final : public SimMember {
       const raftnode::Options& raft, const member::ReplicaEnvironment& env) override;
   std::unique_ptr<storage::Engine> MakeCold(std::unique_ptr<storage::Engine> engine);
   void OnCatalog(const catalog::Catalog& catalog);
+  void TellReplica(const catalog::Catalog& catalog);
   void StartGossip();
   void StartMover();
   void TellMover();

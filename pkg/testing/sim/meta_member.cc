@@ -40,13 +40,15 @@ class MetaMember::Witness final : public meta::StateHub::Subscriber {
 };
 
 MetaMember::MetaMember(const MemberServices& services, const datadir::Identity& identity)
-    : SimMember(services, identity, meta::kApplyLevel),
+    : SimMember(services, identity),
       witness_(std::make_shared<Witness>(world(), hub_)),
       reports_(machine().clock, kSessionGrace),
       admin_(world(), machine().endpoint(), machine().clock),
       reconciling_(machine().thread(SimMachine::kBackground), machine().clock),
-      reconciler_({.balance = world().balancer}, log_, hub_, reports_, admin_, reconciling_,
-                  machine().clock, services_.logger, machine().metrics),
+      reconciler_(
+          {.balance = world().balancer, .finalize = {.after = world().scenario.finalize_after}},
+          log_, hub_, reports_, admin_, reconciling_, machine().clock, services_.logger,
+          machine().metrics),
       operations_({}, log_, hub_, reports_, reconciler_, admin_, machine().clock),
       succession_(machine().disk.files(), kDataDir, identity.uuid, hub_, services_.logger) {
   hub_.Subscribe(witness_);
@@ -66,8 +68,13 @@ MetaMember::~MetaMember() {
 
 absl::StatusOr<std::unique_ptr<member::Replica>> MetaMember::StartReplica(
     const raftnode::Options& raft, const member::ReplicaEnvironment& env) {
+  // A founder that restarts before the first raise can leave a new cluster unfinalized. Only runs
+  // with rollbacks wait for a finalization, so the others hide that restart.
+  const bool born_here = services_.started_empty || !world().scenario.rollbacks;
   const meta::MetaReplicaOptions options{.raft = raft,
-                                         .hash_check = world().scenario.replica.hash_check};
+                                         .hash_check = world().scenario.replica.hash_check,
+                                         .known_level = services_.apply_level,
+                                         .born_in_this_process = born_here};
   KDB_ASSIGN_OR_RETURN(auto replica, meta::MetaReplica::Start(options, birth_, self_.id, env,
                                                               {.log = log_, .hub = hub_}));
   reconciler_.Start(birth_, self_.id);

@@ -94,7 +94,9 @@ void Scaler::Move(uint64_t gid, const std::vector<uint32_t>& slots) {
 // Nothing moves once a single group is left, so the last but one leaves only late in the run.
 void Scaler::Rebalance() {
   std::vector<uint64_t> gids = Groups();
-  const bool late = world_.loop.Now() - started_ > world_.scenario.fault_time * 3 / 4;
+  // A run with rollbacks needs two groups after its finalization.
+  const bool late = !world_.scenario.rollbacks &&
+                    world_.loop.Now() - started_ > world_.scenario.fault_time * 3 / 4;
   if (gids.size() > (late ? 1u : 2u) && random_.OneIn(2)) {
     gids.erase(gids.begin() + static_cast<ptrdiff_t>(random_.Uniform(gids.size())));
   }

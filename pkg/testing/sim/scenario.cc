@@ -139,6 +139,8 @@ Scenario Scenario::FromSeed(uint64_t seed) {
   s.leases = random.OneIn(3) && seed > 1500;  // the mutants depend on the runs of the first seeds
   if (seed > 1500) DrawOrder(random, s);
   s.cold = seed > 1500 && random.OneIn(3);
+  s.rollbacks = random.OneIn(6) && seed > 2000;
+  if (random.OneIn(2)) s.finalize_after = OneOf(random, {seconds(0), seconds(3)});
   return s;
 }
 
@@ -147,7 +149,7 @@ Scenario Scenario::WithRescue() const {
   Scenario s = *this;
   s.rescue = s.rounds = true;
   s.quiet = s.upgrades = s.flushes = s.queues = s.drawn = s.lulls = s.copies = s.bank = false;
-  s.order = s.router.strict_order = false;
+  s.rollbacks = s.order = s.router.strict_order = false;
   std::erase(s.faults, Fault::kClock);
   if (s.faults.empty()) s.faults.push_back(Fault::kKill);
   s.fault_gap = OneOf(random, {milliseconds(500), milliseconds(1500)});

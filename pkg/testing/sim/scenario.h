@@ -134,6 +134,11 @@ struct Scenario {
   bool own_settings = false;  // a kv server draws local settings at each start
   uint32_t old_level = 0;     // the newest apply level of the earlier release
 
+  // The previous release bootstraps the cluster. Servers are upgraded and rolled back until meta
+  // finalizes the upgrade (rollbacks/upgrade.h).
+  bool rollbacks = false;
+  std::optional<std::chrono::milliseconds> finalize_after;  // nullopt: only a call finalizes
+
   bool copies = false;  // more clients copy and rename a sorted set in steps (copies/copies.h)
 
   bool leases = false;  // kv servers run with lease-reads, unless own settings or a release say no

@@ -60,6 +60,7 @@ TEST(ScenarioTest, ARescueDrawsOnlyWhatTheTextDoesNotName) {
     EXPECT_GE(drawn->shards, 2);
     EXPECT_EQ(Scenario::Parse(drawn->ToText()).value().ToText(), drawn->ToText());
   }
+  EXPECT_EQ(ErrorOf("rescue=1 rollbacks=1"), "scenario: a rescue needs rollbacks=0");
   EXPECT_TRUE(ErrorOf("rescue=1 faults=clock").starts_with("scenario: a rescue needs"));
 }
 

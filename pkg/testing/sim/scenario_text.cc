@@ -25,6 +25,14 @@ void VisitLogSettings(RaftOptions& raft, Visit& visit) {
   visit("log-hold", raft.log_hold_bytes);
 }
 
+template <typename Scenario, typename Visit>
+void VisitRescueSettings(Scenario& s, Visit& visit) {
+  visit("rescue", s.rescue);
+  visit("lost-groups", s.lost_groups);
+  visit("loss", s.loss);
+  visit("returns", s.returns);
+}
+
 // Calls visit(name, setting) for all that a scenario has.
 template <typename Scenario, typename Visit>
 void VisitSettings(Scenario& s, Visit visit) {
@@ -87,16 +95,20 @@ void VisitSettings(Scenario& s, Visit visit) {
   visit("leases", s.leases);
   visit("cold", s.cold);
   visit("clocks-return", s.clocks_return);
-  visit("rescue", s.rescue);
-  visit("lost-groups", s.lost_groups);
-  visit("loss", s.loss);
-  visit("returns", s.returns);
+  visit("rollbacks", s.rollbacks);
+  visit("finalize-after", s.finalize_after);
+  VisitRescueSettings(s, visit);
 }
 
 std::string Print(std::integral auto value) { return std::to_string(value); }
 
 std::string Print(std::chrono::nanoseconds value) {
   return absl::FormatDuration(absl::FromChrono(value));
+}
+
+template <typename Rep, typename Period>
+std::string Print(const std::optional<std::chrono::duration<Rep, Period>>& value) {
+  return value.has_value() ? Print(*value) : "never";
 }
 
 std::string Print(EngineKind engine) { return std::string(kEngineNames[static_cast<int>(engine)]); }
@@ -134,6 +146,11 @@ bool Read(std::string_view text, std::chrono::duration<Rep, Period>& value) {
   value = std::chrono::duration_cast<std::chrono::duration<Rep, Period>>(
       absl::ToChronoNanoseconds(duration));
   return absl::FromChrono(value) == duration;
+}
+
+bool Read(std::string_view text, std::optional<std::chrono::milliseconds>& value) {
+  value.reset();
+  return text == "never" || Read(text, value.emplace());
 }
 
 // The value whose name stands in `names`, which has those of all values in their order.
@@ -203,6 +220,9 @@ absl::Status Check(const Scenario& s) {
       (!s.rounds || s.upgrades || s.Has(Fault::kClock) || s.lost_groups < 1 || s.lost_groups > 2)) {
     return absl::InvalidArgumentError(
         "scenario: a rescue needs rounds=1, upgrades=0, 1 or 2 lost-groups, and no clock faults");
+  }
+  if (s.rescue && s.rollbacks) {
+    return absl::InvalidArgumentError("scenario: a rescue needs rollbacks=0");
   }
   if (s.returns && (!s.rescue || s.moves || s.shards < 2)) {
     return absl::InvalidArgumentError(

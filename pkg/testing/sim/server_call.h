@@ -11,6 +11,8 @@
 
 namespace kdb::sim {
 
+inline constexpr uint64_t kCallsPerLostAnswer = 8;
+
 // `Reply`: made of an absl::Status, too.
 template <typename Reply>
 using Answer = std::function<void(Reply)>;
@@ -20,7 +22,7 @@ using Answer = std::function<void(Reply)>;
 template <typename Reply>
 void CallServer(World& world, testing::EndpointId caller, const std::string& address,
                 std::function<void(SimServer&, Answer<Reply>)> serve, Answer<Reply> answer,
-                uint64_t calls_per_loss = 8) {
+                uint64_t calls_per_loss = kCallsPerLostAnswer) {
   SimServer* server = world.HostAt(address);
   if (server == nullptr) return answer(absl::UnavailableError("no such host"));
   auto send = [&world, caller, server, answer = std::move(answer)](Reply reply) {

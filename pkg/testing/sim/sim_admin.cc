@@ -22,6 +22,20 @@ Reply IdentityOf(const SimServer& server) {
   return reply;
 }
 
+shardpb::StatusReply StatusReplyOf(const SimServer& server) {
+  auto reply = IdentityOf<shardpb::StatusReply>(server);
+  reply.set_role("passive");
+  if (server.member() != nullptr) {
+    const raft::RaftStatus status = server.member()->node().Status();
+    reply.set_role(std::string(member::RoleName(status.role)));
+    reply.set_term(status.term);
+  }
+  if (server.release() == Release::kPrevious || server.is_old()) return reply;
+  reply.set_known_apply_level(server.KnownLevel());
+  if (server.kv() != nullptr) reply.set_apply_level(server.kv()->replica().apply_level());
+  return reply;
+}
+
 kv::OwnSlots ToOwnSlots(const shardpb::OwnSlotsRequest& request) {
   kv::OwnSlots own{.slots = {}, .epoch = request.epoch(), .assignment = request.assignment()};
   for (uint32_t slot : request.slots()) own.slots.push_back(static_cast<shard::Slot>(slot));
@@ -32,14 +46,16 @@ kv::OwnSlots ToOwnSlots(const shardpb::OwnSlotsRequest& request) {
 
 template <typename Reply, typename Serve>
 rpc::AdminCalls::Replies<Reply> SimAdmin::AskAll(const std::vector<std::string>& addresses,
-                                                 Timeout timeout, const Serve& serve) {
+                                                 Timeout timeout, const Serve& serve,
+                                                 uint64_t calls_per_loss) {
   using Result = absl::StatusOr<Reply>;
   if (cancelled_) return Replies<Reply>(addresses.size(), absl::CancelledError("stopping"));
   std::vector<kdb::Outcome<Result>> outcomes;
   for (const std::string& address : addresses) {
     CallServer<Result>(
         world_, endpoint_, address, serve,
-        [outcome = outcomes.emplace_back()](Result result) { outcome.Set(std::move(result)); });
+        [outcome = outcomes.emplace_back()](Result result) { outcome.Set(std::move(result)); },
+        calls_per_loss);
   }
   const SteadyTime deadline = clock_.Now() + timeout;
   Replies<Reply> replies;
@@ -53,36 +69,43 @@ rpc::AdminCalls::Replies<Reply> SimAdmin::AskAll(const std::vector<std::string>&
 rpc::AdminCalls::Replies<shardpb::IdentifyReply> SimAdmin::Identify(
     const std::vector<std::string>& addresses, Timeout timeout) {
   return AskAll<shardpb::IdentifyReply>(
-      addresses, timeout, [](SimServer& server, const auto& answer) {
+      addresses, timeout,
+      [](SimServer& server, const auto& answer) {
         auto reply = IdentityOf<shardpb::IdentifyReply>(server);
         reply.set_program(std::string(datadir::ProgramOf(server.identity().kind)));
         answer(reply);
-      });
+      },
+      kCallsPerLostAnswer);
 }
 
 rpc::AdminCalls::Replies<shardpb::AcceptBirthReply> SimAdmin::AcceptBirth(
     const std::vector<std::string>& addresses, const catalog::BirthCertificate& certificate,
     Timeout timeout) {
   return AskAll<shardpb::AcceptBirthReply>(
-      addresses, timeout, [certificate](SimServer& server, const auto& answer) {
+      addresses, timeout,
+      [certificate](SimServer& server, const auto& answer) {
         const absl::Status accepted = server.AcceptBirth(certificate);
         if (!accepted.ok()) return answer(accepted);
         answer(shardpb::AcceptBirthReply());
-      });
+      },
+      kCallsPerLostAnswer);
 }
 
 rpc::AdminCalls::Replies<shardpb::StatusReply> SimAdmin::Status(
     const std::vector<std::string>& addresses, Timeout timeout) {
-  return AskAll<shardpb::StatusReply>(
-      addresses, timeout, [](SimServer& server, const auto& answer) {
-        auto reply = IdentityOf<shardpb::StatusReply>(server);
-        if (server.member() != nullptr) {
-          const raft::RaftStatus status = server.member()->node().Status();
-          reply.set_role(std::string(member::RoleName(status.role)));
-          reply.set_term(status.term);
-        }
-        answer(reply);
-      });
+  // Servers without a member answer at once. Messages before each group's birth would change all
+  // runs, and seeds.txt and the mutants depend on those runs.
+  Replies<shardpb::StatusReply> passive;
+  for (const std::string& address : addresses) {
+    const SimServer* server = world_.HostAt(address);
+    if (server == nullptr || !server->running() || server->member() != nullptr) break;
+    passive.emplace_back(StatusReplyOf(*server));
+  }
+  if (passive.size() == addresses.size() && !cancelled_) return passive;
+  // A finalization needs the answers of all members, in several surveys in a row.
+  const uint64_t calls_per_loss = world_.scenario.rollbacks ? 200 : kCallsPerLostAnswer;
+  const auto serve = [](SimServer& server, const auto& answer) { answer(StatusReplyOf(server)); };
+  return AskAll<shardpb::StatusReply>(addresses, timeout, serve, calls_per_loss);
 }
 
 absl::Status SimAdmin::OwnSlots(const std::string& address, const shardpb::OwnSlotsRequest& request,
@@ -93,12 +116,14 @@ absl::Status SimAdmin::OwnSlots(const std::string& address, const shardpb::OwnSl
     if (birth.cluster_id() != request.cluster_id() || birth.gid() != request.gid()) {
       return answer(absl::FailedPreconditionError("this is a member of another group"));
     }
+    if (request.finalized()) server.kv()->NoteFinalized();
     server.kv()->replica().OwnSlots(ToOwnSlots(request), [answer](const absl::Status& status) {
       if (!status.ok()) return answer(status);
       answer(shardpb::OwnSlotsReply());
     });
   };
-  absl::Status status = AskAll<shardpb::OwnSlotsReply>({address}, timeout, serve)[0].status();
+  absl::Status status =
+      AskAll<shardpb::OwnSlotsReply>({address}, timeout, serve, kCallsPerLostAnswer)[0].status();
   *leader_hint = rpc::LeaderOf(status);
   return status;
 }

@@ -47,10 +47,10 @@ class SimAdmin final : public rpc::AdminCalls {
 
  private:
   static absl::Status NotSimulated() { return absl::UnimplementedError("not simulated"); }
-  // `serve`: as CallServer has it.
+  // `serve` and `calls_per_loss`: as CallServer has them.
   template <typename Reply, typename Serve>
   Replies<Reply> AskAll(const std::vector<std::string>& addresses, Timeout timeout,
-                        const Serve& serve);
+                        const Serve& serve, uint64_t calls_per_loss);
 
   World& world_;
   const testing::EndpointId endpoint_;

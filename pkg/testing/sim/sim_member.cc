@@ -22,11 +22,10 @@ absl::StatusOr<std::unique_ptr<SimMember>> SimMember::Start(const MemberServices
   return member;
 }
 
-SimMember::SimMember(const MemberServices& services, const datadir::Identity& identity,
-                     uint32_t apply_level)
+SimMember::SimMember(const MemberServices& services, const datadir::Identity& identity)
     : services_(services),
       birth_(*identity.birth),
-      self_(member::SelfOf(identity, apply_level)),
+      self_(member::SelfOf(identity, services.apply_level)),
       streams_(services.world, services.machine.endpoint(), self_),
       newcomers_(services.world, services.machine.endpoint()) {}
 

@@ -27,7 +27,8 @@ struct MemberServices {
   SimMachine& machine;
   obs::Logger logger;
   member::SnapshotService& snapshots;
-  uint32_t apply_level = 0;  // the newest that a member of a shard group knows
+  uint32_t apply_level = 0;    // the newest that the server's release knows
+  bool started_empty = false;  // the data directory had no member at the start
   // As member::Services.
   std::function<void(const absl::Status&)> on_fatal;
   std::function<void()> restart;
@@ -59,9 +60,7 @@ class SimMember {
   const catalog::BirthCertificate& birth() const { return birth_; }
 
  protected:
-  // `apply_level`: the newest that it knows.
-  SimMember(const MemberServices& services, const datadir::Identity& identity,
-            uint32_t apply_level);
+  SimMember(const MemberServices& services, const datadir::Identity& identity);
 
   // What the replica uses on top of the disk's engine.
   virtual std::unique_ptr<storage::Engine> OpenEngine(storage::Engine& disk) {

@@ -11,6 +11,7 @@
 #include "pkg/base/status.h"
 #include "pkg/datadir/abandoned.h"
 #include "pkg/server/copies/copy_source.h"
+#include "pkg/shard/feature_versions.h"
 
 namespace kdb::sim {
 namespace {
@@ -49,7 +50,16 @@ absl::Status SimServer::Open() {
                                                        : world_.loop.random().Next());
   KDB_RETURN_IF_ERROR(CreateDirs(files, kDataDir));
   KDB_ASSIGN_OR_RETURN(identity_, datadir::LoadIdentity(files, kDataDir, kind_, random));
-  return identity_.birth.has_value() ? StartMember() : absl::OkStatus();
+  started_empty_ = !identity_.birth.has_value();
+  return started_empty_ ? absl::OkStatus() : StartMember();
+}
+
+void SimServer::Install(Release release) {
+  if (std::exchange(release_, release) == release) return;
+  world_.trace.Note(name_, "is {}", release == Release::kCurrent ? "upgraded" : "rolled back");
+  if (!running_) return;
+  Stop(End::kStop);
+  Start();
 }
 
 absl::Status SimServer::AcceptBirth(const catalog::BirthCertificate& certificate) {
@@ -109,12 +119,20 @@ MemberServices SimServer::Services() {
           .machine = machine_,
           .logger = world_.trace.LoggerOf(name_),
           .snapshots = snapshots_,
-          .apply_level = is_old() ? world_.scenario.old_level : kv::kApplyLevel,
+          .apply_level = KnownLevel(),
+          .started_empty = started_empty_,
           .on_fatal = [this](const absl::Status& status) { OnFatal(status); },
           .restart = [this] { Restart(); },
           .on_leadership = [this] { OnLeadership(); },
           .on_catalog = [this](const catalog::Catalog& catalog) { OnCatalog(catalog); },
           .fence = [this] { FenceSoon(); }};
+}
+
+uint32_t SimServer::KnownLevel() const {
+  if (is_old()) return world_.scenario.old_level;
+  const shard::FeatureVersions& known =
+      release_ == Release::kPrevious ? shard::kBeforeFinalization : shard::kFinalized;
+  return kind_ == datadir::ServerKind::kMeta ? known.meta : known.groups;
 }
 
 // In its first life, if it founded its group: who comes later is a learner first.

@@ -18,6 +18,8 @@
 
 namespace kdb::sim {
 
+enum class Release { kPrevious, kCurrent };
+
 // Not thread-safe; Start and Stop are not called from its own tasks.
 class SimServer {
  public:
@@ -28,6 +30,9 @@ class SimServer {
   // A server that cannot start is a problem of the simulation, unless a simulated fault is why.
   void Start();
   void Stop(End how);
+  // Restarts a running server if its release changes.
+  void Install(Release release);
+  Release release() const { return release_; }
 
   // It stops, and starts no more until Return.
   void Dismantle();
@@ -76,6 +81,8 @@ class SimServer {
   bool leads() const { return member_ != nullptr && member_->leads(); }
   // It runs an earlier release (Scenario::upgrades).
   bool is_old() const;
+  // Returns the newest feature version that its release supports.
+  uint32_t KnownLevel() const;
   std::string LeaderAddress() const;
 
   // --- What arrives.
@@ -111,6 +118,8 @@ class SimServer {
   std::unique_ptr<SimMember> member_;
   std::vector<std::shared_ptr<Connection>> connections_;
   uint64_t life_ = 0;
+  Release release_ = world_.scenario.rollbacks ? Release::kPrevious : Release::kCurrent;
+  bool started_empty_ = false;
   bool running_ = false;
   bool powered_ = true;
   bool dismantled_ = false;

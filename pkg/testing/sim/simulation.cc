@@ -31,6 +31,7 @@
 #include "pkg/testing/sim/queues.h"
 #include "pkg/testing/sim/rescue/rescue_run.h"
 #include "pkg/testing/sim/returns/returns_run.h"
+#include "pkg/testing/sim/rollbacks/upgrade.h"
 #include "pkg/testing/sim/scaler.h"
 #include "pkg/testing/sim/world.h"
 
@@ -62,7 +63,10 @@ class Simulation {
 
  private:
   void RunFaults();
+  void FinalizeUpgrade();
   void Lull();
+  void PauseClients();
+  void ResumeClients();
   bool GoOnWithoutOne();
   bool ResumeProgress();
   bool FinishUpgrade();
@@ -106,6 +110,7 @@ class Simulation {
   TableClients table_clients_;
   Pipelines pipelines_;
   std::optional<Backups> backups_;
+  std::optional<Upgrade> upgrade_;
   size_t done_in_faults_ = 0;
   uint64_t moved_in_faults_ = 0;
 };
@@ -182,9 +187,11 @@ void Simulation::RunFaults() {
   }
   // Partitions treat them as they treat this proxy.
   if (scenario.backups) backups_.emplace(world_, bank_, cluster_.proxies().front()->endpoint());
+  if (scenario.rollbacks) upgrade_.emplace(world_, cluster_).Start();
   world_.loop.RunFor(scenario.fault_time);
   world_.loop.RunUntil([&] { return log_.done() >= scenario.calls; },
                        scenario.max_fault_time() - scenario.fault_time);
+  if (scenario.rollbacks) FinalizeUpgrade();
   done_in_faults_ = log_.done();
   moved_in_faults_ = world_.slots.moved();
   scaler_.Stop();
@@ -193,13 +200,34 @@ void Simulation::RunFaults() {
   Lull();
 }
 
+// Meta finalizes only after a long calm, in which clients would only cost time.
+void Simulation::FinalizeUpgrade() {
+  faults_.Pause();
+  PauseClients();
+  queues_.Stop();
+  pipelines_.Stop();
+  Require(upgrade_->Finalize(), "the upgrade was not finalized");
+  faults_.Start();
+  ResumeClients();
+  pipelines_.Start();
+  upgrade_->RaiseGroups();
+}
+
 void Simulation::Lull() {
   if (!world_.scenario.lulls) return;
+  PauseClients();
+  RunLull(world_, cluster_, table_clients_);
+  ResumeClients();
+}
+
+void Simulation::PauseClients() {
   for (const auto& client : clients_) client->Stop();
   table_clients_.Stop();
   copies_.Stop();
   bank_.Stop();
-  RunLull(world_, cluster_, table_clients_);
+}
+
+void Simulation::ResumeClients() {
   for (const auto& client : clients_) client->Start();
   table_clients_.Start();
   copies_.Start();
@@ -283,10 +311,7 @@ bool Simulation::TakeChanges() {
 }
 
 bool Simulation::DrainClients() {
-  for (const auto& client : clients_) client->Stop();
-  table_clients_.Stop();
-  copies_.Stop();
-  bank_.Stop();
+  PauseClients();
   auto idle = [this] {
     return table_clients_.idle() &&
            std::all_of(clients_.begin(), clients_.end(),
@@ -493,6 +518,7 @@ Report Simulation::MakeReport() const {
     report.tries_answered += static_cast<uint64_t>(metrics.tries_answered.Value());
     report.tries_logged += static_cast<uint64_t>(metrics.tries_logged.Value());
   }
+  if (upgrade_) report.upgrades = upgrade_->cases();
   report.cancels = scaler_.cancels();
   report.retired = static_cast<uint64_t>(world_.catalog.retired_size());
   report.rows = table_clients_.succeeded();

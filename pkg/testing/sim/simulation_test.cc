@@ -106,6 +106,18 @@ TEST(SimulationDeterminismTest, SameTraceWithLeases) {
   EXPECT_EQ(report.trace_hash, TraceOf(scenario));
 }
 
+TEST(SimulationDeterminismTest, SameTraceWithRollbacks) {
+  const Scenario scenario = *Scenario::Parse(
+      "seed=1 rollbacks=1 finalize-after=3s bank=1 rounds=1 shards=2 think=60ms "
+      "faults=break-links gap=1s time=8s calls=100");
+  Report report = sim::Run(scenario, false);
+  EXPECT_EQ(report.problems, std::vector<std::string>());
+  EXPECT_GT(report.upgrades["members rolled back"], 0u);
+  EXPECT_EQ(report.upgrades["finalized by the timer"], 1u);
+  EXPECT_GT(report.upgrades["rounds while groups had both versions"], 0u);
+  EXPECT_EQ(report.trace_hash, TraceOf(scenario));
+}
+
 TEST(SimulatedBackupTest, RestoresTheMiddleOfACopy) {
   const Scenario scenario = *Scenario::FromSeed(3).With(
       "backups=1 copies=1 moves=0 flushes=0 shards=2 empty-shards=0 queues=0 drawn=0 lulls=0 "

@@ -108,7 +108,8 @@ void Stream::ToReplica(Call call) {
   ToServer([self = Self(), call = std::move(call)](SimServer& server) {
     if (server.kv() == nullptr) return self->CloseAtServer(true);
     // A new group, too, may raise its level after a stream has opened.
-    const bool may_rise = self->world().scenario.upgrades || self->world().scenario.rescue;
+    const Scenario& scenario = self->world().scenario;
+    const bool may_rise = scenario.upgrades || scenario.rescue || scenario.rollbacks;
     if (may_rise && !std::exchange(self->watches_level_, true)) {
       self->WatchApplyLevel(server);
     }

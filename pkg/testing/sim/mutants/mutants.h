@@ -340,6 +340,10 @@ inline constexpr Mutant kMutants[] = {
     {"ended_meta_serves_again", "an old meta server hands out its catalog again after a restart",
      Finder::kCluster, 20, "serves again after a restart", kReturns},
 
+    // Upgrades.
+    {"raise_before_finalization", "a group takes the new feature version once its members are new",
+     Finder::kCluster, 10, "has feature version .* too early", "rollbacks=1"},
+
     // Retries and order.
     {"repeat_executes_again", "a batch that comes again is executed again", Finder::kCluster, 100,
      "not linearizable|counter .* is|log .* times"},

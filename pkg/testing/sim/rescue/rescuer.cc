@@ -93,6 +93,7 @@ void Rescuer::ReportProxies() {
     metapb::ReportProxyRequest report;
     report.set_proxy(ProcessOf(*proxy));
     report.set_runs_rounds(true);
+    report.set_known_apply_level(kv::kApplyLevel);
     report.set_catalog_version(proxy->catalog_version());
     // The next report follows soon, so the outcome does not matter.
     CallMeta(

@@ -57,6 +57,7 @@ std::string ToJson(const Report& report) {
                       {"tries_answered", report.tries_answered},
                       {"tries_logged", report.tries_logged},
                       {"rescues", report.rescues},
+                      {"upgrades", report.upgrades},
                       {"simulated_seconds", report.simulated_seconds},
                       {"rows", report.rows}};
   // Values in problems may be any bytes.
@@ -94,6 +95,7 @@ Report FromJson(const std::string& text) {
           .tries_answered = json["tries_answered"],
           .tries_logged = json["tries_logged"],
           .rescues = json["rescues"].get<std::map<std::string, uint64_t>>(),
+          .upgrades = json["upgrades"].get<std::map<std::string, uint64_t>>(),
           .simulated_seconds = json["simulated_seconds"],
           .rows = json["rows"].get<std::set<std::string>>()};
 }

@@ -92,6 +92,7 @@ class Suite {
   std::set<std::string> rows_;
   uint64_t newer_runs_ = 0;
   std::map<std::string, uint64_t> rescues_;
+  std::map<std::string, uint64_t> upgrades_;
   std::map<Fault, uint64_t> faults_;
   std::map<uint64_t, Result> failed_;  // by number
 };
@@ -203,6 +204,7 @@ void Suite::Count(uint64_t number, Result result) {
   newer_runs_ += result.scenario.newer ? 1 : 0;
   rows_.insert(report.rows.begin(), report.rows.end());
   for (const auto& [what, count] : report.rescues) rescues_[what] += count;
+  for (const auto& [what, count] : report.upgrades) upgrades_[what] += count;
   for (size_t i = 0; i < report.faults.size(); ++i) {
     faults_[static_cast<Fault>(i)] += report.faults[i];
   }
@@ -234,6 +236,7 @@ void Suite::PrintSummary() const {
   fmt::print("restored: {} backups, {} times from the archive; {} with an open copy\n",
              restored_backups_, restored_times_, restored_copies_);
   for (const auto& [what, count] : rescues_) fmt::print("rescues: {} {}\n", count, what);
+  for (const auto& [what, count] : upgrades_) fmt::print("upgrades: {} {}\n", count, what);
   fmt::print("carried out: {}\nfaults tried:", CarriedOut());
   for (const auto& [fault, count] : faults_) fmt::print(" {} {}", NameOf(fault), count);
   fmt::print("\n");
