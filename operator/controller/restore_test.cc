@@ -417,8 +417,8 @@ TEST_F(RestoreTest, ARefusalFirstSaysHowToKeepTheData) {
   CreateCluster(RestoreSpec());
   Rounds(4);
   ExpectRefusal();
-  const std::string message = Message("Ready");
-  EXPECT_LT(message.find("again without spec.restore"), message.find("and these PVCs"));
+  EXPECT_THAT(Message("Ready"),
+              ::testing::ContainsRegex("again without spec.restore.*and these PVCs"));
 }
 
 TEST_F(RestoreTest, AClusterThatIsInstalledHibernatingIsNotReady) {
