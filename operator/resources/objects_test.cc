@@ -9,6 +9,7 @@
 #include "operator/resources/names.h"
 #include "operator/resources/pods.h"
 #include "operator/resources/quantity.h"
+#include "operator/resources/settings.h"
 #include "operator/resources/yaml_test.h"
 #include "pkg/testing/golden.h"
 
@@ -143,6 +144,38 @@ TEST(PodsTest, TheChecksumIgnoresDefaultsAndOtherComponents) {
             plain);
   EXPECT_NE(PodChecksum(Parse(R"({"image": "i", "config": {"kv": {"tick": "1s"}}})"), "shard"),
             plain);
+}
+
+TEST(PodsTest, SettingsThatThePreviousReleaseLacksGoByEnvironment) {
+  const Cluster cluster = Parse(R"({"image": "i", "config": {
+      "meta": {"finalize-after": 0, "tick": "1s"}, "proxy": {"disable-commands": "KEYS,SORT"}}})");
+  const Json meta = ServerPods(cluster, 0), proxy = ProxyPods(cluster);
+  EXPECT_EQ(kube::AnnotationOf(meta, "kdb.eraft.io/settings"), "tick: \"1s\"\n");
+  EXPECT_EQ(kube::PartAt(meta, "/spec/containers/0/env").back(),
+            (Json{{"name", "KDB_FINALIZE_AFTER"}, {"value", "0"}}));
+  EXPECT_EQ(kube::AnnotationOf(proxy, "kdb.eraft.io/settings"), "");
+  EXPECT_EQ(kube::PartAt(proxy, "/spec/containers/0/env").back(),
+            (Json{{"name", "KDB_DISABLE_COMMANDS"}, {"value", "KEYS,SORT"}}));
+}
+
+TEST(PodsTest, SizesGetASpellingOfThePreviousRelease) {
+  const std::map<std::string, std::string> sizes{{"128MB", "134217728"},      {"5m", "5000000"},
+                                                 {"1.5 gb", "1610612736"},    {".5Gi", "536870912"},
+                                                 {"1.0625GiB", "1140850688"}, {"1.5Gi", "1.5Gi"},
+                                                 {"1024MiB", "1024MiB"},      {"4096", "4096"},
+                                                 {"plenty", "plenty"}};
+  for (const auto& [given, passed] : sizes) {
+    EXPECT_EQ(SettingsForPod({{"memtable", given}, {"hash-check", "5m"}}).file,
+              (Json{{"memtable", passed}, {"hash-check", "5m"}}));
+  }
+}
+
+TEST(PodsTest, OnlyAdaptedSettingsChangeTheStyle) {
+  const Cluster cluster = Parse(R"({"image": "i", "config": {"meta": {"finalize-after": "never"},
+      "kv": {"memtable": "8MB"}, "proxy": {"max-bulk": "8MiB"}}})");
+  EXPECT_EQ(TemplateStamp(cluster, "meta"), "2a-" + PodChecksum(cluster, "meta"));
+  EXPECT_EQ(TemplateStamp(cluster, "shard"), "2a-" + PodChecksum(cluster, "shard"));
+  EXPECT_EQ(TemplateStamp(cluster, "proxy"), "2-" + PodChecksum(cluster, "proxy"));
 }
 
 TEST(NamesTest, ReadsTheOrdinalOfItsOwnPodsOnly) {

@@ -7,6 +7,7 @@
 
 #include "operator/resources/names.h"
 #include "operator/resources/quantity.h"
+#include "operator/resources/settings.h"
 #include "operator/resources/tls.h"
 #include "pkg/base/crc32c.h"
 
@@ -18,6 +19,9 @@ using kube::Json;
 // Raise it with every change of the templates that an existing spec gets, here or in tls.cc.
 // Otherwise the new operator restarts all pods.
 constexpr int kStyle = 2;
+// Marks a template whose settings SettingsForPod has changed. An operator with another style keeps
+// such a template, also after a rollback of the operator.
+constexpr char kAdaptedSettingsStyle[] = "a";
 
 constexpr int kUser = 65532;
 constexpr char kDefaultMemoryRequest[] = "256Mi";
@@ -122,6 +126,8 @@ Json PasswordVolume(const api::Cluster& cluster) {
 
 Json Template(const api::Cluster& cluster, const std::string& name, uint64_t gid, Json spec) {
   const Component component = ComponentNamed(cluster, name);
+  const PodSettings settings = SettingsForPod(component.settings);
+  for (const Json& variable : settings.variables) spec["containers"][0]["env"].push_back(variable);
   AddTls(cluster, name, &spec);
   spec["automountServiceAccountToken"] = false;
   spec["enableServiceLinks"] = false;
@@ -137,7 +143,7 @@ Json Template(const api::Cluster& cluster, const std::string& name, uint64_t gid
   labels.update(Selector(cluster, name, gid));
   labels[kManagerLabel] = kOperator;
   annotations.update(TlsAnnotations(cluster, name));
-  annotations[kSettingsAnnotation] = SettingsText(component.settings);
+  annotations[kSettingsAnnotation] = SettingsText(settings.file);
   annotations[kStampAnnotation] = TemplateStamp(cluster, name);
   return {{"metadata", {{"labels", labels}, {"annotations", annotations}}},
           {"spec", std::move(spec)}};
@@ -243,7 +249,10 @@ std::string PodChecksum(const api::Cluster& cluster, const std::string& componen
 }
 
 std::string TemplateStamp(const api::Cluster& cluster, const std::string& component) {
-  return fmt::format("{}-{}", kStyle, PodChecksum(cluster, component));
+  const Component own = ComponentNamed(cluster, component);
+  const bool adapted = SettingsForPod(own.settings).file != own.settings;
+  return fmt::format("{}{}-{}", kStyle, adapted ? kAdaptedSettingsStyle : "",
+                     PodChecksum(cluster, component));
 }
 
 void Overlay(const Json& overlay, Json* pod) {

@@ -25,7 +25,7 @@ kube::Json PodSecurity(const api::Platform& platform);
 // A checksum of the fields of the spec that shape a component's pods (meta, shard or proxy). It
 // must stay the same in all releases, so a field that is not set must not count.
 std::string PodChecksum(const api::Cluster& cluster, const std::string& component);
-// "STYLE-CHECKSUM". The style is a number that rises when a release shapes pods in a new way.
+// "STYLE-CHECKSUM". The style changes when a release shapes pods in a new way.
 std::string TemplateStamp(const api::Cluster& cluster, const std::string& component);
 
 // `pod` with the fields of `overlay` over its own. Containers and volumes are merged by their
