@@ -68,6 +68,7 @@ auth:
   proxyAdmin: true
 
 # Settings by flag name, for example kv: {log-level: debug}.
+# An upgrade can be rolled back for an hour. meta: {finalize-after: 24h} or `never` gives you longer.
 config:
   kv: {}
   meta: {}

@@ -467,13 +467,13 @@ spec:
                       additionalProperties: *setting
                       x-kubernetes-validations:
                         - rule: >-
-                            self.all(name, name in ['balance-after', 'balance-rest', 'fsync-stall', 'hash-check', 'log-format', 'log-level',
-                            'max-connections', 'preface-timeout', 'segment-size', 'tick'])
+                            self.all(name, name in ['balance-after', 'balance-rest', 'finalize-after', 'fsync-stall', 'hash-check',
+                            'log-format', 'log-level', 'max-connections', 'preface-timeout', 'segment-size', 'tick'])
                           message: >-
-                            only these settings of kdb-meta can be set: balance-after, balance-rest, fsync-stall, hash-check, log-format,
-                            log-level, max-connections, preface-timeout, segment-size, tick
+                            only these settings of kdb-meta can be set: balance-after, balance-rest, finalize-after, fsync-stall,
+                            hash-check, log-format, log-level, max-connections, preface-timeout, segment-size, tick
                     proxy:
-                      description: Settings of kdb-proxy.
+                      description: Settings of kdb-proxy. Proxies of release 0.8.0 ignore `disable-commands`.
                       type: object
                       default: {}
                       maxProperties: 64
@@ -481,12 +481,12 @@ spec:
                       x-kubernetes-validations:
                         - rule: >-
                             self.all(name, name in ['atomic-multi-key',
-                            'cluster-announce', 'deadline', 'drain', 'io-threads', 'log-format', 'log-level',
+                            'cluster-announce', 'deadline', 'disable-commands', 'drain', 'io-threads', 'log-format', 'log-level',
                             'max-bulk', 'max-clients', 'max-input-total', 'max-key', 'max-output', 'max-output-total', 'max-queued',
                             'max-request', 'redis-mode', 'strict-order'])
                           message: >-
                             only these settings of kdb-proxy can be set: atomic-multi-key,
-                            cluster-announce, deadline, drain, io-threads, log-format,
+                            cluster-announce, deadline, disable-commands, drain, io-threads, log-format,
                             log-level, max-bulk, max-clients, max-input-total, max-key, max-output, max-output-total, max-queued,
                             max-request, redis-mode, strict-order
                 podTemplate:
@@ -1013,6 +1013,31 @@ spec:
                 version:
                   description: Version of ERaftKDB that the servers run.
                   type: string
+                featureVersion:
+                  description: Feature version of the cluster's data, as last seen. Absent below 13.
+                  type: integer
+                workingImage:
+                  description: The last image that has served the data. Pods and Jobs keep this image while spec.image is too old.
+                  type: string
+                upgrade:
+                  description: Whether the last upgrade can be undone. Absent while all servers run release 0.8.0 or earlier.
+                  type: object
+                  properties:
+                    finalized:
+                      description: True once the upgrade is finalized, and in a new cluster.
+                      type: boolean
+                    rollbackPossible:
+                      description: True while the previous release can read the data. Absent if the operator cannot find out.
+                      type: boolean
+                    waitsFor:
+                      description: What finalization waits for, which is OldServer, ServerDown, OldProxy, Checking, Delay or Manual.
+                      type: string
+                    finalizesAt:
+                      description: With Delay, when the upgrade will be finalized, to within 30 seconds.
+                      type: string
+                    message:
+                      description: The state in words, with the server or proxy that finalization waits for.
+                      type: string
                 passwordSecret:
                   description: Name of the Secret with the password. The operator does not recreate this Secret if it is deleted.
                   type: string

@@ -12,8 +12,6 @@ CRD = pathlib.Path(__file__).parent / "kdbclusters.yaml"
 # The operator sets these, or they make no sense for all pods at once.
 NOT_FOR_USERS = {"accept-data-loss", "admin-listen", "cluster", "config", "data-dir", "help", "instance", "kv", "kv-listen", "listen",
                  "meta", "password-file", "proxy-admin", "version", "tls", "tls-dir", "tls-domain", "client-tls", "client-tls-dir"}
-# The operator passes settings in a file, where 0.8.0 refuses this one. A KDBUser restricts commands instead.
-NOT_FOR_USERS.add("disable-commands")
 
 
 def settings_of(program):

@@ -111,6 +111,12 @@ std::optional<Event> AbandonedImportEvent(const api::Cluster& cluster) {
                    "direction: point all clients at one side now"};
 }
 
+std::optional<Event> UpgradeEvent(const api::Cluster& cluster, const kube::Json& status) {
+  const bool was_open = !kube::At<bool>(cluster.status, "/upgrade/finalized", true);
+  if (!was_open || !kube::At<bool>(status, "/upgrade/finalized", false)) return std::nullopt;
+  return Event{false, "UpgradeFinalized", TextAt(status, "/upgrade/message")};
+}
+
 void AddSharingEvents(const api::Cluster& cluster, const kube::Json& status,
                       std::vector<Event>* events) {
   for (const char* type : {"DatabasesLimited", "Balanced"}) {
@@ -139,7 +145,7 @@ std::vector<Event> EventsOf(const api::Cluster& cluster, const tasks::Pass& pass
         ScalingEvent(cluster, pass.Worst(tasks::Concern::kScaling), status),
         RoundsEvent(cluster, status), BackupEvent(cluster, status), RestoreEvent(cluster, status),
         RescueEvent(cluster, status), ImportEvent(cluster, status), AbandonedImportEvent(cluster),
-        NopassEvent(cluster, status)}) {
+        NopassEvent(cluster, status), UpgradeEvent(cluster, status)}) {
     if (event) events.push_back(*event);
   }
   AddSharingEvents(cluster, status, &events);

@@ -103,9 +103,9 @@ std::optional<milliseconds> Reconciler::Run(const Key& key) {
     return kWhenDone;
   }
   const std::shared_ptr<Cluster> cluster = ClusterOf(key, *wanted);
-  Scope scope{*wanted,    wanted->pod_tls,        env_.api,
-              env_.store, *cluster->database,     cluster->memory,
-              start,      env_.clock.WallMillis()};
+  Scope scope{*wanted,         wanted->pod_tls, wanted->image,
+              env_.api,        env_.store,      *cluster->database,
+              cluster->memory, start,           env_.clock.WallMillis()};
   const tasks::Pass pass = tasks::RunTasks(tasks::kTasks, scope);
   Log(key, *cluster, pass);
   bool ready = false, stalled = false;

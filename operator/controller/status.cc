@@ -10,6 +10,7 @@
 #include "operator/controller/rescue_status.h"
 #include "operator/controller/security.h"
 #include "operator/controller/sharing_status.h"
+#include "operator/controller/upgrade_status.h"
 #include "operator/resources/names.h"
 #include "operator/tasks/volumes.h"
 #include "pkg/shard/group_state.h"
@@ -181,6 +182,14 @@ void AddSharing(const Scope& scope, const tasks::Pass& pass, const std::string& 
     (*status)["balance"] = std::move(balance);
 }
 
+void AddUpgrade(const Scope& scope, Json* status) {
+  if (scope.versions.groups != 0) (*status)["featureVersion"] = scope.versions.groups;
+  if (!scope.working_image.empty()) (*status)["workingImage"] = scope.working_image;
+  if (Json upgrade = UpgradeJson(scope); !upgrade.is_null()) {
+    (*status)["upgrade"] = std::move(upgrade);
+  }
+}
+
 void AddOperators(const Scope& scope, const Json& operators, const std::string& now, Json* status) {
   (*status)["operator"] = operators;
   if (!operators.contains("rival")) return;
@@ -240,6 +249,7 @@ Json StatusOf(const Scope& scope, const tasks::Pass& pass, const std::string& no
   if (!scope.import_status.is_null()) status["import"] = scope.import_status;
   AddBackups(scope, pass, now, &status);
   AddSharing(scope, pass, now, &status);
+  AddUpgrade(scope, &status);
   AddOperators(scope, operators, now, &status);
   return status;
 }

@@ -1,29 +1,14 @@
 #include "operator/tasks/defaults.h"
 
 #include <string>
-#include <utility>
-#include <vector>
 
-#include "absl/strings/numbers.h"
-#include "absl/strings/str_split.h"
 #include "operator/resources/names.h"
+#include "operator/tasks/images.h"
 
 namespace kdb::tasks {
 namespace {
 
-constexpr std::pair kFirstReleaseWithTls(0, 3);
-
-// Only a tag such as 0.2.0 or v0.2.0-1 tells. Any other image counts as new.
-bool ImageLacksTls(const std::string& image) {
-  const std::string name = image.substr(0, image.find('@'));
-  const size_t colon = name.find_last_of(":/");
-  if (colon == name.npos || name[colon] != ':') return false;
-  const std::string tag = name.substr(colon + (name[colon + 1] == 'v' ? 2 : 1));
-  const std::vector<std::string> parts = absl::StrSplit(tag, '.');
-  std::pair version(0, 0);
-  return parts.size() >= 3 && absl::SimpleAtoi(parts[0], &version.first) &&
-         absl::SimpleAtoi(parts[1], &version.second) && version < kFirstReleaseWithTls;
-}
+constexpr char kFirstReleaseWithTls[] = "0.3.0";
 
 api::PodTls TlsOfTemplate(const kube::Object& owner) {
   return owner == nullptr ? api::PodTls()
@@ -41,7 +26,7 @@ resources::Defaults DefaultsOf(const Scope& scope) {
     return resources::DefaultsOf(*identity);
   }
   if (cluster.cluster_id.empty()) {
-    const bool tls = !ImageLacksTls(cluster.image);
+    const bool tls = !IsTaggedBefore(cluster.image, kFirstReleaseWithTls);
     return {.network_policy = true, .cluster_tls = tls, .client_tls = tls};
   }
   // The record is lost, so the cluster stays as it is.

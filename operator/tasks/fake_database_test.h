@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -32,6 +33,7 @@ struct FakeServers {
   FakeSharing sharing;
   metapb::Plan plan;
   metapb::BalanceStatus balancer;
+  std::optional<metapb::UpgradeStatus> upgrade;
   uint32_t meta_level = 2;
   int64_t log_time_ms = 1'800'000'000'000;  // of the last entry of every member
   uint64_t last_member = 10;  // the id of the member that was added last, in any group
@@ -267,6 +269,7 @@ class FakeDatabase final : public Database {
     }
     for (const auto& [gid, usage] : servers_.usage) *reply.add_groups() = usage;
     if (servers_.catalog.balance().on()) *reply.mutable_balance() = servers_.balancer;
+    if (servers_.upgrade) *reply.mutable_upgrade() = *servers_.upgrade;
     return reply;
   }
   absl::StatusOr<metapb::ListCrossSlotReply> ListCrossSlot() override {

@@ -17,6 +17,7 @@
 #include "operator/tasks/outage.h"
 #include "operator/tasks/outcome.h"
 #include "operator/tasks/roster.h"
+#include "pkg/shard/feature_versions.h"
 
 namespace kdb::tasks {
 
@@ -78,6 +79,7 @@ struct Server {
 struct Scope {
   const api::Cluster& cluster;
   api::PodTls& pod_tls;  // that of `cluster`, for ChooseTls to set
+  std::string& image;    // that of `cluster`, for ChooseImage to replace
   kube::Api& api;
   const kube::Store& store;
   Database& database;
@@ -94,6 +96,11 @@ struct Scope {
   Roster roster = {};
   std::vector<Server> servers = {};          // of meta, the core groups and the waiting groups
   std::optional<uint64_t> trial_group = {};  // its StatefulSet gets the storage that is on trial
+
+  // ChooseImage sets these.
+  shard::FeatureVersions versions = {};  // of the data; zero: unknown, or before release 0.8.0
+  std::string working_image = {};        // has served the data; empty: none is known
+  std::string refused_image = {};        // spec.image, if the working image takes its place
 
   // GrowVolumes sets it: these claims refuse to grow, and spec.moveMembers replaces them.
   std::set<std::string> ungrown_claims = {};

@@ -18,6 +18,8 @@ Outcome KeepCertificates(Scope& scope);
 Outcome ChooseTls(Scope& scope);
 // Asks all servers and meta for their state, and decides which groups the cluster should have.
 Outcome AskServers(Scope& scope);
+// Decides which image all pods and Jobs get in this pass: spec.image, unless it is too old.
+Outcome ChooseImage(Scope& scope);
 // Finds the groups that have lost their majority, and judges the token of spec.rescue.
 Outcome FindOutage(Scope& scope);
 // Records the commands that would fail across groups, before a restart resets their counts.
@@ -80,6 +82,8 @@ Outcome RotateAuthority(Scope& scope);
 // Makes the catalog's declared users those of the KDBUsers and the ACL file, and writes the status
 // of each KDBUser.
 Outcome KeepUsers(Scope& scope);
+// Fails while spec.image is too old for the data. This task comes late, to hide no other failure.
+Outcome ReportOldImage(Scope& scope);
 // Applies or deletes the CronJobs and the archive of spec.backup.
 Outcome KeepBackups(Scope& scope);
 // Runs the Job of one KDBBackup at a time, and writes the status of each.
@@ -124,6 +128,7 @@ inline constexpr Task kTasks[] = {
     {.name = "certificates", .run = KeepCertificates, .looks = true},
     {.name = "tls", .run = ChooseTls, .looks = true},
     {.name = "servers", .run = AskServers, .looks = true},
+    {.name = "image", .run = ChooseImage, .looks = true},
     {.name = "outage", .run = FindOutage, .looks = true},
     {"commands", RecordCrossGroup, {"finalizer"}, Concern::kTuning},
     {"policy", KeepNetworkPolicy, {"finalizer"}},
@@ -155,6 +160,7 @@ inline constexpr Task kTasks[] = {
     {"switch", AwaitTls, {"finalizer"}},
     {"rotation", RotateAuthority, {"finalizer", "certificates"}, Concern::kTuning},
     {"users", KeepUsers, {"catalog"}},
+    {"downgrade", ReportOldImage, {"finalizer"}},
     {"backups", KeepBackups, {"finalizer"}, Concern::kBackups},
     {"requests", RunRequestedBackups, {"finalizer"}, Concern::kTuning},
     {.name = "results", .run = ReadBackups, .concern = Concern::kBackups, .looks = true},
