@@ -11,7 +11,8 @@ set_tests_properties(scripts.metrics PROPERTIES LABELS unit TIMEOUT ${KDB_TEST_S
 add_test(NAME scripts.dashboards COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/dashboards.py ${CMAKE_SOURCE_DIR})
 set_tests_properties(scripts.dashboards PROPERTIES LABELS unit TIMEOUT ${KDB_TEST_SECONDS})
 # Debian's package prometheus has promtool. It is looked up when the test runs: `make deps` may install it after the build.
-add_test(NAME scripts.alerts COMMAND ${CMAKE_COMMAND} -E env promtool test rules ${CMAKE_SOURCE_DIR}/charts/testdata/alerts_test.yaml)
+add_test(NAME scripts.alerts COMMAND ${CMAKE_COMMAND} -E env promtool test rules ${CMAKE_SOURCE_DIR}/charts/testdata/alerts_test.yaml
+         ${CMAKE_SOURCE_DIR}/charts/testdata/alerts_days_test.yaml)
 set_tests_properties(scripts.alerts PROPERTIES LABELS unit TIMEOUT ${KDB_TEST_SECONDS})
 foreach(script checks command_names dashboards docs_site layering links manual metrics private_names)
   add_test(NAME scripts.${script}_test COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/${script}_test.py)

@@ -21,7 +21,7 @@ import metrics
 
 CHART = pathlib.Path("charts/eraftkdb-operator")
 FIRST_ROW = "Is anything wrong?"
-ALERT_TESTS = pathlib.Path("charts/testdata/alerts_test.yaml")
+ALERT_TESTS = "charts/testdata/alerts*_test.yaml"
 PARTS_OF_HISTOGRAM = re.compile(r"_(bucket|sum|count)$")
 
 STRINGS = re.compile(r'"(?:[^"\\]|\\.)*"')
@@ -114,7 +114,7 @@ def main() -> int:
     known = {*metrics.registered(root)[0], "up", "ALERTS"}
     rules = [rule for group in yaml.safe_load((root / CHART / "files/alerts.yaml").read_text())["groups"] for rule in group["rules"]]
     known |= {rule["record"] for rule in rules if "record" in rule}
-    tests = (root / ALERT_TESTS).read_text()
+    tests = "".join(path.read_text() for path in root.glob(ALERT_TESTS))
     alerts = [rule for rule in rules if "alert" in rule]
     faults = [f"docs/alerts.md: {fault}" for fault in runbook_faults(alerts, (root / "docs/alerts.md").read_text())]
     dashboards = sorted((root / CHART / "dashboards").glob("*.json"))

@@ -223,6 +223,18 @@ groups:
           description: The message of the condition Stalled says what to do.
           runbook_url: docs/alerts.md#kdbclusterstalled
 
+      # Every meta server has the series. The range keeps the week running while all of them restart.
+      - alert: KdbUpgradeNotFinalized
+        expr: max by (namespace, app_kubernetes_io_instance) (max_over_time(kdb_meta_upgrade_rollback_possible[1h])) == 1
+        for: 7d
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ $labels.app_kubernetes_io_instance }}: an upgrade has waited a week for its finalization.
+            `kdbctl upgrade status` shows the cause.
+          description: Finalize the upgrade, or roll it back.
+          runbook_url: docs/alerts.md#kdbupgradenotfinalized
+
       - alert: KdbServerDown
         expr: up{app_kubernetes_io_name="eraftkdb"} == 0
         for: 5m
