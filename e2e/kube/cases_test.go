@@ -42,6 +42,7 @@ var cases = []struct {
 	{"dns", silenceUpstreamDNS},                // kdbctl works, and pods ask seldom
 	{"upgrade", upgradeFromOldRelease},         // the operator, then the database
 	{"previous", upgradePreviousOperator},      // no pod restarts
+	{"downgrade", undoUpgrade},                 // before and after finalization
 	{"rollback", rollBadChangesBack},           // a bad image, a bad setting, an unready pod, a pod that hangs
 	{"mistakes", takeMistakesBack},             // with Helm and with server-side apply
 	{"drain", drainDuringRoll},                 // without an error
@@ -79,10 +80,13 @@ func TestCases(t *testing.T) {
 	defer s.report(t)
 	defer s.awaitNamespaces(t)
 	if chosen["upgrade"] || chosen["tls"] {
-		s.buildRelease(t, oldRelease)
+		s.buildRelease(t, oldRelease, "")
 	}
 	if chosen["previous"] {
-		s.buildRelease(t, previousRelease)
+		s.buildRelease(t, previousRelease, "")
+	}
+	if chosen["downgrade"] {
+		s.buildRelease(t, previousServers, s.image)
 	}
 	for _, c := range cases {
 		if chosen[c.name] {

@@ -19,25 +19,28 @@ const (
 )
 
 // release is an earlier commit that the cases upgrade from.
-type release struct{ version, commit string }
+type release struct{ version, commit, variant string }
 
 var (
-	oldRelease      = release{"0.1.0", "57686c5"}
-	previousRelease = release{"0.8.0", "7e96acb7"}
+	oldRelease      = release{"0.1.0", "57686c5", ""}
+	previousRelease = release{"0.8.0", "7e96acb7", ""}
+	// This image takes the programs of `make previous-release`, so it lacks that release's operator.
+	previousServers = release{previousRelease.version, previousRelease.commit, "-servers"}
 )
 
-func (r release) tag() string   { return r.version + "-" + r.commit }
+func (r release) tag() string   { return r.version + "-" + r.commit + r.variant }
 func (r release) image() string { return "eraftkdb/eraftkdb:" + r.tag() }
 
 func (s *suite) checkout(r release) string {
 	return filepath.Join(s.root, "build", "release-"+r.commit)
 }
 
-func (s *suite) buildRelease(t *testing.T, r release) {
+// buildRelease gives the nodes the release's image. old_release.sh explains `base`, which may be empty.
+func (s *suite) buildRelease(t *testing.T, r release, base string) {
 	ctx, cancel := context.WithTimeout(context.Background(), buildLimit)
 	defer cancel()
 	for _, argv := range [][]string{
-		{"./old_release.sh", r.commit, s.checkout(r), r.image()},
+		{"./old_release.sh", r.commit, s.checkout(r), r.image(), base},
 		{"kind", "load", "docker-image", r.image(), "--name", s.cluster.Name},
 	} {
 		if _, err := s.cluster.Run(ctx, "", argv...); err != nil {
