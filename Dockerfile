@@ -6,7 +6,7 @@
 # The images get only the files that their programs load, which takes a third of the space of an image on top of BASE.
 # The classic builder builds every stage before the target, so the test stage does its work only when it runs.
 ARG BASE=debian:bookworm-slim
-FROM ${BASE} AS programs
+FROM ${BASE} AS sources
 # If the host's programs fit BASE, `make image` puts them into build/image/bin and names the packages of their libraries here.
 ARG LIBRARIES
 WORKDIR /src
@@ -16,12 +16,15 @@ RUN apt-get update && DEBIAN_FRONTEND=noninteractive apt-get upgrade -y \
  && if [ -n "${LIBRARIES}" ]; then printf '%s\n' ${LIBRARIES}; else cat scripts/packages.txt; fi >/packages.txt \
  && scripts/deps.sh /packages.txt scripts/image_packages.txt
 COPY . .
+
+FROM sources AS test
+CMD ["make", "test"]
+
+FROM sources AS programs
+ARG LIBRARIES
 # 1 optimizes the programs by a training run, as `make pgo` does.
 ARG PGO
 RUN [ -n "${LIBRARIES}" ] || make image-programs
-
-FROM programs AS test
-CMD ["make", "test"]
 
 FROM programs AS files
 RUN scripts/image_files.sh build/image/bin /minimal /tools
