@@ -44,6 +44,7 @@ class Restorer {
     KDB_RETURN_IF_ERROR(AwaitServers());
     if (!result_.cluster_id.empty()) KDB_RETURN_IF_ERROR(Resume(finder));
     FitPointToRestore(options_, LatestTimeOf(inventory), result_.point);
+    KDB_RETURN_IF_ERROR(CheckReleases());
     KDB_RETURN_IF_ERROR(Found());
     KDB_ASSIGN_OR_RETURN(const auto table, Table());
     for (shard::Slot slot = 0; slot < shard::kSlots; ++slot)
@@ -56,11 +57,41 @@ class Restorer {
  private:
   using Groups = std::map<uint64_t, std::vector<std::string>>;
 
-  // All must answer, so that no server of a cluster in use is overlooked.
-  absl::Status AwaitServers() {
+  std::vector<std::string> AllServers() const {
     std::vector<std::string> all = options_.meta;
     for (const auto& [gid, servers] : options_.groups)
       all.insert(all.end(), servers.begin(), servers.end());
+    return all;
+  }
+
+  bool IsOfFinalizedCluster() const {
+    return std::ranges::any_of(result_.point.groups, [](const GroupPoint& group) {
+      return group.mark.apply_level() >= shard::kFinalized.groups;
+    });
+  }
+
+  // Refuses before the bootstrap, so the servers stay empty for an older backup.
+  absl::Status CheckReleases() {
+    if (!IsOfFinalizedCluster()) return absl::OkStatus();
+    const std::vector<std::string> all = AllServers();
+    const auto replies = admin_.Status(all, kChangeTimeout);
+    for (size_t i = 0; i < all.size(); ++i) {
+      KDB_RETURN_IF_ERROR(replies[i].status());
+      const bool is_meta = i < options_.meta.size();
+      if (replies[i]->known_apply_level() >=
+          (is_meta ? shard::kFinalized.meta : shard::kFinalized.groups))
+        continue;
+      return absl::FailedPreconditionError(fmt::format(
+          "this backup needs servers of release {} or later, and {} runs {}. Upgrade the servers, "
+          "or restore a time before the finalization; nothing was changed",
+          shard::kFinalized.release, all[i], replies[i]->version()));
+    }
+    return absl::OkStatus();
+  }
+
+  // All must answer, so that no server of a cluster in use is overlooked.
+  absl::Status AwaitServers() {
+    const std::vector<std::string> all = AllServers();
     const Clock::Duration deadline = clock_.Monotonic() + kServersPatience;
     for (int tries = 0;; ++tries) {
       const auto replies = admin_.Identify(all, kAskTimeout);
@@ -182,19 +213,9 @@ class Restorer {
   // The records of a finalized cluster need groups that are finalized, too. A group learns that
   // from its catalog, a moment after its birth.
   absl::Status AwaitFeatureVersion(ImportTarget& target) {
-    const bool needed = std::ranges::any_of(result_.point.groups, [](const GroupPoint& group) {
-      return group.mark.apply_level() >= shard::kFinalized.groups;
-    });
-    if (!needed) return absl::OkStatus();
+    if (!IsOfFinalizedCluster()) return absl::OkStatus();
     // This changes something only if a meta server restarted in the cluster's first moment.
-    const absl::Status finalized = meta_.FinalizeUpgrade(kChangeTimeout);
-    if (absl::IsUnimplemented(finalized)) {
-      return absl::FailedPreconditionError(
-          fmt::format("this backup needs servers of release {} or later: upgrade the servers, and "
-                      "repeat the restore",
-                      shard::kFinalized.release));
-    }
-    KDB_RETURN_IF_ERROR(finalized);
+    KDB_RETURN_IF_ERROR(meta_.FinalizeUpgrade(kChangeTimeout));
     const wire::Import question{.move = kRestoreMove, .level = shard::kFinalized.groups};
     const Clock::Duration deadline = clock_.Monotonic() + kRaisePatience;
     for (const auto& [gid, _] : groups_) {
