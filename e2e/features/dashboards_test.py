@@ -36,7 +36,7 @@ def panels_of(board):
 def prometheus(work, targets):
     """Yields the address. `targets` has the admin ports by component. The rules wait for seconds instead of minutes."""
     rules = (CHART / "files/alerts.yaml").read_text()
-    rules = re.sub(r"\[(5|10)m]", f"[{WINDOW}]", re.sub(r" (interval|for): \w+", r" \1: 1s", rules))
+    rules = re.sub(r"\[(5|10)m]", f"[{WINDOW}]", re.sub(r" (interval|for): \d+[smh]", r" \1: 1s", rules))
     (work / "eraftkdb-alerts.yaml").write_text(rules)
     examples = re.findall(r"```yaml\n(.*?)```", (ROOT / "docs/monitoring.md").read_text(), re.DOTALL)
     config = yaml.safe_load(next(example for example in examples if "static_configs" in example))
