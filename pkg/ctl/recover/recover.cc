@@ -61,6 +61,7 @@ class MetaRecovery {
     KDB_RETURN_IF_ERROR(CheckOldServers());  // the catalog may be a newer one by now
     KDB_ASSIGN_OR_RETURN(const catalog::BirthCertificate birth,
                          SuccessorOf(survey_.catalog(), *servers));
+    KDB_RETURN_IF_ERROR(Repeat([&] { return CheckNewReleases(); }));
     Print(DescribeRecovery(plan, birth, survey_.groups(), survey_.servers(), options_.output));
     if (!args_.accept_data_loss) {
       return absl::FailedPreconditionError(
@@ -108,6 +109,16 @@ class MetaRecovery {
       servers.push_back({args_.meta[i], *replies[i]});
     }
     return servers;
+  }
+
+  // An older leader would accept a finalized catalog, and lower its feature version.
+  absl::Status CheckNewReleases() {
+    const auto replies = admin_.Status(args_.meta, kRecoveryCall);
+    for (size_t i = 0; i < replies.size(); ++i) {
+      KDB_RETURN_IF_ERROR(WithContext("every server in --meta must run", replies[i].status()));
+      KDB_RETURN_IF_ERROR(CheckMetaRelease(survey_.catalog(), args_.meta[i], *replies[i]));
+    }
+    return absl::OkStatus();
   }
 
   absl::Status FinishEarlierRun() {

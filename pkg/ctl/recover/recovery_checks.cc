@@ -8,6 +8,7 @@
 #include "pkg/base/host_port.h"
 #include "pkg/base/status.h"
 #include "pkg/ctl/recover/recovery_plan.h"
+#include "pkg/shard/feature_versions.h"
 #include "pkg/shard/rescues.h"
 
 namespace kdb::ctl {
@@ -86,6 +87,17 @@ absl::StatusOr<std::set<uint64_t>> GroupsToAbandon(const catalog::Catalog& cache
         rescue::CheckMajorityIsLost(gid, rescue::SurvivorsOf(cached.cluster_id(), gid, answers)));
   }
   return lost;
+}
+
+absl::Status CheckMetaRelease(const catalog::Catalog& cached, const std::string& address,
+                              const shardpb::StatusReply& status) {
+  if (!shard::IsFinalized(cached.apply_level()) || shard::IsFinalized(status.known_apply_level())) {
+    return absl::OkStatus();
+  }
+  return absl::FailedPreconditionError(
+      fmt::format("the cluster needs release {} or later, and {} runs an older release: upgrade "
+                  "that server, and repeat the command",
+                  shard::kFinalized.release, address));
 }
 
 bool IsRecoveredOn(const catalog::Catalog& catalog, const std::vector<NewMetaServer>& servers) {

@@ -26,6 +26,10 @@ absl::StatusOr<std::set<uint64_t>> GroupsToAbandon(const catalog::Catalog& cache
                                                    const std::vector<uint64_t>& listed,
                                                    std::span<const rescue::Answer> answers);
 
+// FAILED_PRECONDITION: the cluster is finalized, and the new meta server at `address` is older.
+absl::Status CheckMetaRelease(const catalog::Catalog& cached, const std::string& address,
+                              const shardpb::StatusReply& status);
+
 struct NewMetaServer {
   std::string address;
   shardpb::IdentifyReply identity;

@@ -145,5 +145,16 @@ TEST_F(GroupsToAbandonTest, TheGroupMustHaveJoined) {
   EXPECT_TRUE(absl::IsNotFound(Listing({9}).status()));
 }
 
+TEST_F(RecoveryChecksTest, OnlyAFinalizedClusterRefusesAnOlderMetaServer) {
+  shardpb::StatusReply status;
+  cached_.set_apply_level(6);
+  EXPECT_TRUE(CheckMetaRelease(cached_, "m1:1", status).ok());
+  cached_.set_apply_level(7);
+  EXPECT_THAT(CheckMetaRelease(cached_, "m1:1", status).ToString(),
+              ::testing::HasSubstr("m1:1 runs an older release"));
+  status.set_known_apply_level(7);
+  EXPECT_TRUE(CheckMetaRelease(cached_, "m1:1", status).ok());
+}
+
 }  // namespace
 }  // namespace kdb::ctl

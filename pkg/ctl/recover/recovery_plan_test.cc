@@ -81,6 +81,7 @@ class RecoveryPlanTest : public ::testing::Test {
 
 TEST_F(RecoveryPlanTest, AQuietClusterKeepsItsCatalog) {
   Has(1, 0, 1023, Claim::HELD, 1);
+  cached_.set_apply_level(7);
   cached_.add_retired(7);
   cached_.add_users()->set_rules("on #secret-hash");
   for (catalog::Group& group : *cached_.mutable_groups()) group.set_leader(1);
