@@ -29,10 +29,11 @@ int main(int argc, char** argv) {
              settings.AddDuration("balance-rest", &options.reconciler.balance.rest,
                                   "How long the balancer leaves a slot alone after its migration",
                                   std::chrono::seconds(1), std::chrono::hours(30 * 24));
-             settings.AddDelay("finalize-after", &options.reconciler.finalize.after,
-                               "How long all servers and proxies must run a new release before the "
-                               "upgrade is finalized, which rules out a rollback; never: wait for "
-                               "kdbctl upgrade finalize. Set it on all meta servers");
+             settings.AddDelay(
+                 "finalize-after", &options.reconciler.finalize.after,
+                 "How long all servers and proxies must run a new release before the upgrade is "
+                 "finalized, which rules out a rollback; never: wait for kdbctl upgrade finalize. "
+                 "The longest value of all meta servers counts");
              settings.AcceptVariable("finalize-after");
            },
        .start =

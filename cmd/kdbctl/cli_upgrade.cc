@@ -13,8 +13,8 @@ void Cli::AddUpgrade(CLI::App& app) {
           "Show whether a rollback is possible, and what finalization waits for",
           [this] { return ctl::UpgradeCommands(ClusterOptions(), terminal_).Status(); });
   Command(*upgrade, "finalize",
-          "Enable the new release's features now, which rules out a rollback. All servers must be "
-          "up, and all servers and proxies must run the new release",
+          "Raise the feature version now, which rules out a rollback. All servers must be up, and "
+          "all servers and proxies must run the new release",
           [this] { return ctl::UpgradeCommands(ClusterOptions(), terminal_).Finalize(finalize_); })
       ->add_flag("-y,--yes", finalize_,
                  "Confirm that the previous release can never run on this data again");

@@ -196,8 +196,16 @@ absl::StatusOr<metapb::ListMovesReply> AskMetaLeader(const std::vector<MemberRow
   const bool answers = std::ranges::any_of(rows, [](const MemberRow& row) {
     return row.gid == 0 && row.status.has_value() && row.status->role() == "leader";
   });
-  if (meta == nullptr || !answers) return absl::UnavailableError("none was found");
+  if (meta == nullptr || !answers) return absl::UnavailableError("no leader of meta answers");
   return meta->ListMoves(kMemberTimeout);
+}
+
+// Empty before the first member is upgraded, and after finalization.
+std::string OpenUpgradeText(const UpgradeView& upgrade, const std::vector<MemberRow>& rows) {
+  const bool begun = std::ranges::any_of(rows, [](const MemberRow& row) {
+    return row.status.has_value() && row.status->known_apply_level() > 0;
+  });
+  return begun && !upgrade.finalized() ? UpgradeText(upgrade) : "";
 }
 
 // A rescue that is under way must be named in the same command.
@@ -247,7 +255,7 @@ StatusPages StatusOf(const catalog::Catalog& catalog, const tls::Policy& tls,
   for (const MemberRow& row : rows) json["members"].push_back(ToJson(row));
   return {.text = fmt::format("cluster {}, catalog version {}\n{}{}", catalog.cluster_id(),
                               catalog.version(), MemberTable(rows), ScalingText(catalog)) +
-                  (upgrade.finalized() ? "" : UpgradeText(upgrade)) + LeaderlessMetaText(rows) +
+                  OpenUpgradeText(upgrade, rows) + LeaderlessMetaText(rows) +
                   LeaderlessText(catalog, leaderless) + RescuesText(catalog),
           .json = json.dump(2) + "\n"};
 }

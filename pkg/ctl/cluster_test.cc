@@ -1,5 +1,6 @@
 #include "pkg/ctl/cluster.h"
 
+#include <gmock/gmock.h>
 #include <grpcpp/grpcpp.h>
 #include <gtest/gtest.h>
 
@@ -88,6 +89,23 @@ TEST(ClusterTest, LagCountsEntriesThatAMemberHasNotReceived) {
   const auto members = nlohmann::json::parse(StatusOf(catalog, {}).json)["members"];
   EXPECT_EQ(members[0]["lag"], 150);
   EXPECT_EQ(members[1]["lag"], 1);
+}
+
+TEST(ClusterTest, StatusMentionsAnUpgradeOnlyWhileItIsOpen) {
+  const auto text_of = [](uint32_t known, uint32_t level) {
+    shardpb::StatusReply status = Server::Follower();
+    status.set_known_apply_level(known);
+    const Server server(status);
+    catalog::Catalog catalog;
+    catalog.set_apply_level(level);
+    catalog::Member* member = catalog.mutable_meta()->add_members();
+    member->set_uuid("new");
+    member->set_address(server.address());
+    return StatusOf(catalog, {}).text;
+  };
+  EXPECT_THAT(text_of(0, 6), ::testing::Not(::testing::HasSubstr("upgrade")));
+  EXPECT_THAT(text_of(7, 6), ::testing::HasSubstr("upgrade: unknown, because meta's leader"));
+  EXPECT_THAT(text_of(7, 7), ::testing::Not(::testing::HasSubstr("upgrade")));
 }
 
 }  // namespace

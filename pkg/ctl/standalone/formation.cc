@@ -22,7 +22,8 @@ namespace {
 constexpr uint64_t kOnlyGroup = 1;
 // Short, because a signal is noticed only between calls. All calls may be repeated.
 constexpr std::chrono::milliseconds kFormationCall{2000};
-constexpr std::chrono::seconds kSetLimitCall{30};  // it estimates the size
+constexpr std::chrono::milliseconds kRefreshCall{300};  // a dead meta server must not delay a stop
+constexpr std::chrono::seconds kSetLimitCall{30};       // it estimates the size
 
 bool HasMemberAt(const catalog::Group& group, const std::string& address) {
   return std::any_of(group.members().begin(), group.members().end(),
@@ -116,7 +117,7 @@ absl::Status Formation::CheckCatalog() {
 }
 
 void Formation::RefreshFinalized() {
-  const absl::StatusOr<metapb::QueryReply> reply = meta_.Query(kFormationCall);
+  const absl::StatusOr<metapb::QueryReply> reply = meta_.Query(kRefreshCall);
   if (reply.ok()) finalized_ = shard::IsFinalized(reply->catalog().apply_level());
 }
 

@@ -40,6 +40,7 @@ namespace {
 constexpr const char* kStandaloneServers[] = {"kdb-meta", "kdb-kv", "kdb-proxy"};
 constexpr std::chrono::milliseconds kStartStep{10};
 constexpr std::chrono::milliseconds kWatchStep{250};
+constexpr uint64_t kStepsPerUpgradeCheck = 4;
 constexpr std::chrono::seconds kReportWaitEvery{10};
 // The servers of a standalone that was just killed may still hold the directory and the ports.
 constexpr std::chrono::milliseconds kPredecessorGrace{1000};
@@ -374,8 +375,8 @@ class Standalone {
   absl::Status Watch(Formation& formation) {
     std::map<std::string, int> restarts;
     std::deque<Time> deaths;
-    while (!WaitForSignal(kWatchStep)) {
-      RecordFinalization(formation);
+    for (uint64_t step = 0; !WaitForSignal(kWatchStep); ++step) {
+      if (step % kStepsPerUpgradeCheck == 0) RecordFinalization(formation);
       for (const Supervisor::Child& child : supervisor_->children()) {
         for (int& seen = restarts[child.name]; seen < child.restarts; ++seen) {
           logger_->error("{}, and was started again", DeathOf(child.name));

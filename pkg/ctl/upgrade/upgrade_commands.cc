@@ -19,10 +19,12 @@ constexpr std::chrono::milliseconds kUpgradePoll{250};
 constexpr char kFinalizationUnknown[] = "the upgrade may be finalized; see kdbctl upgrade status";
 
 absl::Status RefuseFinalization(const UpgradeView& view) {
-  const bool checking = view.status.state() == metapb::UpgradeStatus::CHECKING;
+  const char* advice = view.old_leader ? "Upgrade all servers first" : "Try again";
+  if (view.status.state() == metapb::UpgradeStatus::OLD_PROXY) {
+    advice = "Upgrade or stop that proxy first";
+  }
   return absl::FailedPreconditionError(
-      fmt::format("the upgrade is not finalized: {}. {}", Printable(view.status.text()),
-                  checking ? "Try again" : "Upgrade all servers and proxies first"));
+      fmt::format("the upgrade is not finalized: {}. {}", Printable(view.status.text()), advice));
 }
 
 absl::Status CheckMayFinalize(const UpgradeView& view, bool confirmed) {
@@ -47,7 +49,10 @@ UpgradeCommands::UpgradeCommands(const ClusterOptions& options, Terminal& termin
 
 absl::Status UpgradeCommands::Status() {
   KDB_ASSIGN_OR_RETURN(const catalog::Catalog catalog, ReadCatalog());
-  Print(UpgradeViewOf(catalog, meta_.ListMoves(options_.timeout)));
+  const absl::StatusOr<metapb::ListMovesReply> listing = meta_.ListMoves(options_.timeout);
+  const UpgradeView view = UpgradeViewOf(catalog, listing);
+  if (view.unknown) return WithContext(view.status.text(), listing.status());
+  Print(view);
   return absl::OkStatus();
 }
 

@@ -142,14 +142,18 @@ TEST_F(UpgradeCommandsTest, AGroupWithoutAReportIsLate) {
               ::testing::ContainsRegex("is finalized, but.*group 2 has not reported"));
 }
 
-TEST(UpgradeInStatus, ComesFromTheCatalogWithoutALeaderAndIsQuietOnceFinalized) {
+TEST(UpgradeViewTest, AGroupAheadOfMetaRulesOutARollback) {
+  const UpgradeView view = UpgradeViewOf({}, UpgradeIn(UpgradeStatus::CHECKING, {13, 14}));
+  EXPECT_THAT(UpgradeText(view), HasSubstr("is not possible"));
+}
+
+TEST(UpgradeViewTest, WithoutALeaderOnlyAFinalizedCatalogCounts) {
   catalog::Catalog catalog;
   catalog.set_apply_level(6);
-  EXPECT_THAT(StatusOf(catalog, {}).text, ::testing::ContainsRegex("is possible\n.*out of date"));
+  EXPECT_EQ(UpgradeJson(UpgradeViewOf(catalog, absl::UnavailableError("")))["rollback_possible"],
+            false);
   catalog.set_apply_level(7);
-  const StatusPages status = StatusOf(catalog, {});
-  EXPECT_THAT(status.text, ::testing::Not(HasSubstr("upgrade")));
-  EXPECT_EQ(nlohmann::json::parse(status.json)["upgrade"]["rollback_possible"], false);
+  EXPECT_TRUE(UpgradeViewOf(catalog, absl::UnavailableError("")).finalized());
 }
 
 }  // namespace

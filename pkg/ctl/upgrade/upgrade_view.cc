@@ -24,6 +24,8 @@ void AddGroupVersions(const metapb::ListMovesReply& listing, UpgradeView& view) 
       if (usage.gid() == group.gid()) version = usage.apply_level();
     }
     if (version != 0) view.feature_version = std::min(view.feature_version, version);
+    // A group is ahead of meta after a recovery from a stale catalog.
+    if (version >= shard::kFinalized.groups) view.rollback_possible = false;
     if (view.finalized() && version < shard::kFinalized.groups) {
       view.late_groups.push_back(group.gid());
     }
@@ -62,30 +64,30 @@ UpgradeView UpgradeViewOf(const catalog::Catalog& catalog,
     view.status.set_text("meta's leader runs an older release");
   } else {
     view.status.set_state(UpgradeStatus::SERVER_DOWN);
-    view.status.set_text(
-        fmt::format("meta's leader gave no answer ({}), so this state may be out of date",
-                    std::string(listing.status().message())));
+    view.status.set_text("meta's leader gave no answer");
+    view.unknown = true;
   }
+  view.rollback_possible = !view.finalized() && !view.unknown;
   view.feature_version = (view.finalized() ? shard::kFinalized : shard::kBeforeFinalization).groups;
   if (listing.ok()) AddGroupVersions(*listing, view);
   return view;
 }
 
 std::string UpgradeText(const UpgradeView& view) {
-  if (!view.finalized()) {
-    return fmt::format(
-        "upgrade: not finalized, feature version {}; a rollback to {} is possible\n{}\n",
-        view.feature_version, shard::kBeforeFinalization.release, NextUpgradeStep(view.status));
-  }
-  return fmt::format("upgrade: finalized, feature version {}; a rollback to {} is not possible\n{}",
-                     view.feature_version, shard::kBeforeFinalization.release,
-                     view.late_groups.empty() ? "" : view.status.text() + "\n");
+  if (view.unknown) return fmt::format("upgrade: unknown, because {}\n", view.status.text());
+  std::string text = fmt::format("upgrade: {}, feature version {}; a rollback to {} is {}\n",
+                                 view.finalized() ? "finalized" : "not finalized",
+                                 view.feature_version, shard::kBeforeFinalization.release,
+                                 view.rollback_possible ? "possible" : "not possible");
+  if (!view.finalized()) text += NextUpgradeStep(view.status) + "\n";
+  if (!view.late_groups.empty()) text += view.status.text() + "\n";
+  return text;
 }
 
 nlohmann::json UpgradeJson(const UpgradeView& view) {
   const std::string state = absl::AsciiStrToLower(UpgradeStatus::State_Name(view.status.state()));
   return {
-      {"finalized", view.finalized()},           {"rollback_possible", !view.finalized()},
+      {"finalized", view.finalized()},           {"rollback_possible", view.rollback_possible},
       {"feature_version", view.feature_version}, {"waits_for", view.finalized() ? "" : state},
       {"text", Printable(view.status.text())},   {"left_seconds", DelayLeft(view.status).count()}};
 }

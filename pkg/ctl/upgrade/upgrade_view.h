@@ -19,6 +19,8 @@ struct UpgradeView {
   uint32_t feature_version = 0;
   std::vector<uint64_t> late_groups;  // have not reported the version of the finalized cluster
   bool old_leader = false;            // meta's leader cannot finalize
+  bool unknown = false;               // only a catalog that may be stale says "not finalized"
+  bool rollback_possible = false;     // also false if unknown
 };
 
 // `listing` is the answer of meta's leader. If that failed, `catalog` of any meta server stands in.
