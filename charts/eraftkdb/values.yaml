@@ -68,7 +68,7 @@ auth:
   proxyAdmin: true
 
 # Settings by flag name, for example kv: {log-level: debug}.
-# An upgrade can be rolled back for an hour. meta: {finalize-after: 24h} or `never` gives you longer.
+# You can roll an upgrade back for an hour. For longer, set meta: {finalize-after: 24h} or `never`.
 config:
   kv: {}
   meta: {}

@@ -79,6 +79,8 @@ func (e *env) rollBackTooLate() {
 	pods := e.podUIDs(ofMy)
 	e.rollBack()
 	e.awaitStalled("ImageTooOld")
+	e.awaitStatus("featureVersion", "14")
+	e.awaitStatus("workingImage", e.image)
 	e.awaitStatus("upgrade.rollbackPossible", "false")
 	e.sleep(aftermath)
 	e.expectImage(e.image)

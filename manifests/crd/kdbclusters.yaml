@@ -1027,7 +1027,7 @@ spec:
                       description: True once the upgrade is finalized, and in a new cluster.
                       type: boolean
                     rollbackPossible:
-                      description: True while the previous release can read the data. Absent if the operator cannot find out.
+                      description: True while release 0.8.0 can read the data. Absent if the operator cannot find out.
                       type: boolean
                     waitsFor:
                       description: What finalization waits for, which is OldServer, ServerDown, OldProxy, Checking, Delay or Manual.

@@ -94,7 +94,8 @@ std::optional<tasks::Problem> FindCause(const Scope& scope) {
 // The advice of a failure often needs pods, so it also says why Kubernetes does not run them.
 Condition Failed(const Scope& scope, const Outcome& outcome) {
   Condition failed{"False", outcome.reason, outcome.message, outcome.awaited};
-  const auto cause = tasks::FindObstacle(scope, scope.VitalGroups());
+  auto cause = tasks::FindObstacle(scope, scope.VitalGroups());
+  if (!cause && !scope.refused_image.empty()) cause = FindFullDisk(scope);
   if (cause && outcome.message.find(cause->message) == std::string::npos) {
     failed.message += ". Also, " + cause->message;
   }

@@ -10,6 +10,7 @@
 #include "operator/controller/time_text.h"
 #include "operator/resources/tls.h"
 #include "operator/tasks/defaults.h"
+#include "operator/tasks/images.h"
 #include "operator/tasks/pods.h"
 #include "pkg/acl/user.h"
 
@@ -81,6 +82,13 @@ Gaps FindGaps(const tasks::Scope& scope, const tasks::Pass& pass) {
   FindServerGaps(scope, wanted, &gaps);
   FindClientGaps(scope, wanted, &gaps);
   FindOpenUsers(scope, wanted, &gaps);
+  if (!kube::TextAt(scope.cluster.proxy_config, "/disable-commands").empty() &&
+      tasks::IsTaggedBefore(scope.cluster.image, "0.9.0") &&
+      !shard::IsFinalized(scope.versions.meta)) {
+    gaps.push_back(
+        {"UpgradeNeeded",
+         "proxies before release 0.9.0 ignore disable-commands: set a newer spec.image"});
+  }
   return gaps;
 }
 

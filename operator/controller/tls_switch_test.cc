@@ -70,10 +70,10 @@ TEST_F(TlsSwitchTest, SecureNamesAllThatIsMissing) {
 
 TEST_F(TlsSwitchTest, OnlyATagBelowTheFirstReleaseWithTlsTurnsTheDefaultOff) {
   const std::map<std::string, bool> images{
-      {"kdb:0.2.0", false},     {"example.com:5000/kdb:v0.2.9-1@sha256:ab", false},
-      {"kdb:0.10.0", true},     {"kdb:1.0.0", true},
-      {"kdb:latest", true},     {"10.0.0.1:5000/kdb", true},
-      {"kdb@sha256:0123", true}};
+      {"kdb:0.2.0", false},      {"example.com:5000/kdb:v0.2.9-1@sha256:ab", false},
+      {"kdb:0.10.0", true},      {"kdb:1.0.0", true},
+      {"kdb:latest", true},      {"10.0.0.1:5000/kdb", true},
+      {"kdb@sha256:0123", true}, {"kdb:v0.1", true}};
   for (const auto& [image, has_tls] : images) {
     const std::string name = fmt::format("c{}", api_.writes);
     CreateCluster(Json{{"image", image}}.dump(), name);

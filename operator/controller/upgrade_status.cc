@@ -80,10 +80,11 @@ kube::Json UpgradeJson(const tasks::Scope& scope) {
   if (!scope.moves) {
     if (!scope.cluster.status.contains("upgrade")) return nullptr;
     // A leader that the operator cannot reach may finalize, so rollbackPossible is left out.
-    return {
-        {"finalized", false},
-        {"waitsFor", NameOfWait(metapb::UpgradeStatus::CHECKING)},
-        {"message", "meta's leader does not answer; at its last answer, a rollback was possible"}};
+    return {{"finalized", false},
+            {"waitsFor", NameOfWait(metapb::UpgradeStatus::CHECKING)},
+            {"message", fmt::format("a rollback was possible before {}",
+                                    scope.cluster.hibernate ? "the cluster hibernated"
+                                                            : "meta's leader stopped answering")}};
   }
   if (scope.moves->has_upgrade()) return ReportedUpgrade(scope, scope.moves->upgrade());
   const bool has_begun = std::ranges::any_of(scope.servers, [](const tasks::Server& server) {

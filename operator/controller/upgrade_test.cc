@@ -254,6 +254,46 @@ TEST_F(UpgradeTest, AnOldImageUnderAnotherTagStopsOneMemberAndIsNeverKept) {
   ExpectImageKept();
 }
 
+TEST_F(UpgradeTest, TheTemplateNamesTheImageWithoutAStatusOrAReadyPod) {
+  UpgradeForGood();
+  for (const char* pod : {"my-meta-0", "my-meta-1", "my-meta-2"}) ChangePod(pod, FailProbe);
+  const Json lost = Json::parse(R"({"status": {"workingImage": null}})");
+  ASSERT_TRUE(api_.PatchStatus(kube::kCluster, "shop", "my", lost).ok());
+  SetImage(kOld);
+  Rounds(1);
+  ExpectImageKept();
+}
+
+TEST_F(UpgradeTest, AGroupThatIsAheadOfMetaKeepsItsImage) {
+  servers_.meta_level = 4;
+  SetImage("old:0.7.0");
+  Converge();
+  SetImage(kNew);
+  Rounds(3);
+  for (const char* pod : {"my-shard-1-0", "my-shard-1-1", "my-shard-1-2"}) {
+    ServerIn(pod).set_apply_level(13);
+  }
+  SetImage("old:0.7.0");
+  Rounds(15);
+  ExpectImageKept();
+}
+
+TEST_F(UpgradeTest, ARefusedImageDoesNotHideAFullDisk) {
+  UpgradeForGood();
+  SetImage(kOld);
+  ServerIn("my-shard-1-0").set_trouble("the disk is full");
+  Rounds(1);
+  EXPECT_THAT(Message("Stalled"), AllOf(HasSubstr(kOld), HasSubstr("the disk is full")));
+}
+
+TEST_F(UpgradeTest, SecureSaysThatThePreviousReleaseDisablesNoCommands) {
+  PatchSpec(R"({"config": {"proxy": {"disable-commands": "FLUSHALL"}}})");
+  Converge();
+  EXPECT_THAT(Message("Secure"), HasSubstr("disable-commands"));
+  Upgrade();
+  EXPECT_THAT(Message("Secure"), ::testing::Not(HasSubstr("disable-commands")));
+}
+
 TEST_F(UpgradeTest, AUsersOwnVersionNumbersAreNotRefused) {
   Upgrade("own:0.8.1");
   Finalize();

@@ -26,7 +26,8 @@ resources::Defaults DefaultsOf(const Scope& scope) {
     return resources::DefaultsOf(*identity);
   }
   if (cluster.cluster_id.empty()) {
-    const bool tls = !IsTaggedBefore(cluster.image, kFirstReleaseWithTls);
+    // A tag such as v0.1 may be the user's own number, and must not turn TLS off.
+    const bool tls = !IsTaggedBefore(cluster.image, kFirstReleaseWithTls, /*least_numbers=*/3);
     return {.network_policy = true, .cluster_tls = tls, .client_tls = tls};
   }
   // The record is lost, so the cluster stays as it is.

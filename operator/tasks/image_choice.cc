@@ -34,15 +34,31 @@ shard::FeatureVersions VersionsOfData(const Scope& scope) {
   return {};
 }
 
-// Returns the ready pods of the meta servers with the newest release. The upgrade may still be
-// finalized early in a rollback, so an older server proves nothing.
-std::vector<kube::Object> NewestMetaPods(const Scope& scope) {
-  uint32_t newest = shard::IsFinalized(scope.versions.meta) ? scope.versions.meta : 0;
-  for (const Server* server : scope.Group(0)) {
+bool MetaHasVersion(const Scope& scope) {
+  return scope.catalog && scope.catalog->apply_level() >= scope.versions.meta;
+}
+
+// Meta restarts last, so its image has worked in the shard groups too. But in an upgrade from
+// before 0.8.0, the shard groups raise their version while meta still has the old image.
+uint64_t GroupWithWorkingImage(const Scope& scope) {
+  if (MetaHasVersion(scope)) return 0;
+  for (const Server& server : scope.servers) {
+    if (server.status && server.status->apply_level() >= scope.versions.groups) return server.gid;
+  }
+  return 0;
+}
+
+// Returns the group's ready pods with the newest release, if that release reads the data. The
+// upgrade may still be finalized early in a rollback, so an older server proves nothing.
+std::vector<kube::Object> PodsOfNewestRelease(const Scope& scope, uint64_t gid) {
+  uint32_t newest = gid == 0 ? scope.versions.meta : scope.versions.groups;
+  // Release 0.8.0 does not report the version that it supports.
+  if (MetaHasVersion(scope) && !shard::IsFinalized(scope.versions.meta)) newest = 0;
+  for (const Server* server : scope.Group(gid)) {
     if (server->status) newest = std::max(newest, server->status->known_apply_level());
   }
   std::vector<kube::Object> pods;
-  for (const Server* server : scope.Group(0)) {
+  for (const Server* server : scope.Group(gid)) {
     if (!server->status || server->status->known_apply_level() < newest) continue;
     kube::Object pod = scope.PodOf(*server);
     if (pod != nullptr && IsReady(*pod)) pods.push_back(std::move(pod));
@@ -50,33 +66,36 @@ std::vector<kube::Object> NewestMetaPods(const Scope& scope) {
   return pods;
 }
 
-std::string ImageOfMeta(const kube::Json& pod) {
+std::string ImageOfServer(const kube::Json& pod, uint64_t gid) {
   for (const kube::Json& container : kube::PartAt(pod, "/spec/containers")) {
-    if (kube::TextAt(container, "/name") == resources::ContainerName(0)) {
+    if (kube::TextAt(container, "/name") == resources::ContainerName(gid)) {
       return kube::TextAt(container, "/image");
     }
   }
   return "";
 }
 
-// Meta restarts last, so its image has worked in the shard groups too. A pod's own image is the
-// last resort: admission may have renamed the image, and a new name would restart all pods.
+// A pod's own image comes late: admission may have renamed the image, and a new name would restart
+// all pods.
 absl::StatusOr<std::string> FindWorkingImage(const Scope& scope) {
-  const std::vector<kube::Object> pods = NewestMetaPods(scope);
-  if (const kube::Object set = scope.SetOf(0)) {
+  const uint64_t gid = GroupWithWorkingImage(scope);
+  const std::vector<kube::Object> pods = PodsOfNewestRelease(scope, gid);
+  std::string of_template;
+  if (const kube::Object set = scope.SetOf(gid)) {
     const kube::Json& wanted = kube::PartAt(*set, "/spec/template");
     const std::string stamp = kube::AnnotationOf(wanted, resources::kStampAnnotation);
+    of_template = ImageOfServer(wanted, gid);
     for (const kube::Object& pod : pods) {
-      if (kube::AnnotationOf(*pod, resources::kStampAnnotation) == stamp)
-        return ImageOfMeta(wanted);
+      if (kube::AnnotationOf(*pod, resources::kStampAnnotation) == stamp) return of_template;
     }
   }
   std::string recorded = kube::TextAt(scope.cluster.status, "/workingImage");
-  if (!recorded.empty() || pods.empty()) return recorded;
+  if (!recorded.empty()) return recorded;
+  if (pods.empty()) return IsTaggedBefore(of_template, scope.versions.release) ? "" : of_template;
   // The store has only the first container, which may be a sidecar.
   KDB_ASSIGN_OR_RETURN(const kube::Json pod,
                        scope.api.Get(kube::kPod, scope.cluster.ns, kube::NameOf(*pods.front())));
-  return ImageOfMeta(pod);
+  return ImageOfServer(pod, gid);
 }
 
 }  // namespace
@@ -88,9 +107,9 @@ Outcome ChooseImage(Scope& scope) {
   if (!working.ok()) return ApiError(working.status());
   scope.working_image = *std::move(working);
   // If an image with a low tag works, the tags are the user's own numbers.
-  const bool tags_tell =
+  const bool tags_name_releases =
       !scope.working_image.empty() && !IsTaggedBefore(scope.working_image, scope.versions.release);
-  if (tags_tell && IsTaggedBefore(scope.image, scope.versions.release)) {
+  if (tags_name_releases && IsTaggedBefore(scope.image, scope.versions.release)) {
     scope.refused_image = std::exchange(scope.image, scope.working_image);
   }
   return Done();
@@ -103,7 +122,8 @@ Outcome ReportOldImage(Scope& scope) {
       fmt::format("the tag of {0} names a release that cannot read this cluster's data (feature "
                   "version {1}), so all pods keep {2}. Set spec.image to release {3} or later, for "
                   "example with `helm upgrade`. To run the older release, restore a backup from "
-                  "before the upgrade into a new KDBCluster",
+                  "before the upgrade was finalized into a new KDBCluster. If the tag is your own "
+                  "number, name the image by its digest alone",
                   scope.refused_image, scope.versions.groups, scope.image, scope.versions.release));
 }
 

@@ -1,5 +1,6 @@
 #include "operator/tasks/images.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -10,24 +11,25 @@
 namespace kdb::tasks {
 namespace {
 
-std::optional<std::pair<int, int>> MajorAndMinor(std::string_view tag) {
+std::optional<std::pair<int, int>> MajorAndMinor(std::string_view tag, size_t least_numbers) {
   if (tag.starts_with('v')) tag.remove_prefix(1);
   const std::string numbers(tag.substr(0, tag.find_first_of("-_")));
   const std::vector<std::string> parts = absl::StrSplit(numbers, '.');
   std::pair version(0, 0);
-  const bool parsed = parts.size() >= 2 && absl::SimpleAtoi(parts[0], &version.first) &&
+  const bool parsed = parts.size() >= std::max<size_t>(least_numbers, 2) &&
+                      absl::SimpleAtoi(parts[0], &version.first) &&
                       absl::SimpleAtoi(parts[1], &version.second);
   return parsed ? std::optional(version) : std::nullopt;
 }
 
 }  // namespace
 
-bool IsTaggedBefore(const std::string& image, std::string_view release) {
+bool IsTaggedBefore(const std::string& image, std::string_view release, size_t least_numbers) {
   const std::string name = image.substr(0, image.find('@'));
   const size_t colon = name.find_last_of(":/");
   if (colon == name.npos || name[colon] != ':') return false;
-  const auto version = MajorAndMinor(name.substr(colon + 1));
-  return version && version < MajorAndMinor(release);
+  const auto version = MajorAndMinor(name.substr(colon + 1), least_numbers);
+  return version && version < MajorAndMinor(release, least_numbers);
 }
 
 }  // namespace kdb::tasks

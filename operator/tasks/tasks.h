@@ -82,7 +82,7 @@ Outcome RotateAuthority(Scope& scope);
 // Makes the catalog's declared users those of the KDBUsers and the ACL file, and writes the status
 // of each KDBUser.
 Outcome KeepUsers(Scope& scope);
-// Fails while spec.image is too old for the data. This task comes late, to hide no other failure.
+// Fails while spec.image is too old for the data. Other failed tasks are reported first.
 Outcome ReportOldImage(Scope& scope);
 // Applies or deletes the CronJobs and the archive of spec.backup.
 Outcome KeepBackups(Scope& scope);
@@ -133,14 +133,14 @@ inline constexpr Task kTasks[] = {
     {"commands", RecordCrossGroup, {"finalizer"}, Concern::kTuning},
     {"policy", KeepNetworkPolicy, {"finalizer"}},
     {"claims", AdoptClaims, {"finalizer"}},
-    {"objects", ApplyServers, {"finalizer"}},
+    {"objects", ApplyServers, {"finalizer", "image"}},
     {"restore", RestoreData, {"finalizer"}},
     {"password", KeepPassword, {"finalizer"}},
-    {"proxies", ApplyProxies, {"password"}},
+    {"proxies", ApplyProxies, {"password", "image"}},
     {"connection", ApplyConnection, {"password"}},
     {"volumes", GrowVolumes, {"finalizer"}},
     {"hibernate", Hibernate, {"finalizer"}},
-    {"stuck", RenewStuckPods, {"finalizer", "claims"}, Concern::kHealth, true},
+    {"stuck", RenewStuckPods, {"finalizer", "claims", "image"}, Concern::kHealth, true},
     {"lost", DeleteLostPods, {"finalizer"}},
     {"bootstrap", Bootstrap, {"finalizer", "servers", "restore"}, Concern::kHealth, true},
     {.name = "majority", .run = ReportOutage, .looks = true},
