@@ -103,7 +103,8 @@ rpc::AdminCalls::Replies<shardpb::StatusReply> SimAdmin::Status(
   }
   if (passive.size() == addresses.size() && !cancelled_) return passive;
   // A finalization needs the answers of all members, in several surveys in a row.
-  const uint64_t calls_per_loss = world_.scenario.rollbacks ? 200 : kCallsPerLostAnswer;
+  constexpr uint64_t kRareLoss = 200;
+  const uint64_t calls_per_loss = world_.scenario.rollbacks ? kRareLoss : kCallsPerLostAnswer;
   const auto serve = [](SimServer& server, const auto& answer) { answer(StatusReplyOf(server)); };
   return AskAll<shardpb::StatusReply>(addresses, timeout, serve, calls_per_loss);
 }

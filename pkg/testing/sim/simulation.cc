@@ -209,6 +209,7 @@ void Simulation::FinalizeUpgrade() {
   Require(upgrade_->Finalize(), "the upgrade was not finalized");
   faults_.Start();
   ResumeClients();
+  queues_.Start();
   pipelines_.Start();
   upgrade_->RaiseGroups();
 }

@@ -118,6 +118,20 @@ TEST(SimulationDeterminismTest, SameTraceWithRollbacks) {
   EXPECT_EQ(report.trace_hash, TraceOf(scenario));
 }
 
+TEST(SimulatedUpgradeTest, ACallFinalizesDespiteACrashOfMeta) {
+  std::map<std::string, uint64_t> cases;
+  Scenario scenario = *Scenario::Parse(
+      "rollbacks=1 finalize-after=never think=60ms faults=break-links gap=1s time=1s calls=10");
+  for (scenario.seed = 1; scenario.seed <= 6; ++scenario.seed) {
+    const Report report = sim::Run(scenario, false);
+    EXPECT_EQ(report.problems, std::vector<std::string>());
+    for (const auto& [what, count] : report.upgrades) cases[what] += count;
+  }
+  EXPECT_GT(cases["calls refused"], 0u);
+  EXPECT_GT(cases["crashes of meta during its raise"], 0u);
+  EXPECT_EQ(cases["finalized by a call"], 6u);
+}
+
 TEST(SimulatedBackupTest, RestoresTheMiddleOfACopy) {
   const Scenario scenario = *Scenario::FromSeed(3).With(
       "backups=1 copies=1 moves=0 flushes=0 shards=2 empty-shards=0 queues=0 drawn=0 lulls=0 "

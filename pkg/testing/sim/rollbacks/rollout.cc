@@ -54,7 +54,9 @@ void Rollout::Complete() {
   if (std::exchange(complete_, true)) return;
   holdout_ = nullptr;
   UpgradeAllButHoldout();
-  if (stopped_ != nullptr) stopped_->Return();
+  if (stopped_ == nullptr) return;
+  const auto& birth = stopped_->identity().birth;
+  if (!birth.has_value() || !world_.IsRetired(birth->gid())) stopped_->Return();
 }
 
 }  // namespace kdb::sim

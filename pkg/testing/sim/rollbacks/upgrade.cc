@@ -17,6 +17,10 @@ constexpr uint64_t kChecksPerRolloutStep = 12;  // mean
 constexpr std::chrono::seconds kUpgradeCallEvery{1};
 // Covers an election, the wait for proxies and one survey.
 constexpr auto kObstacleTime = meta::ProxyReports::kHearAllWithin + std::chrono::seconds(4);
+// Meta hears every proxy once the last cut has healed.
+constexpr std::chrono::seconds kLastCutTime{6};
+// A silent server makes surveys this rare.
+constexpr std::chrono::seconds kSlowSurveyGap{12};
 // Crashes and lost answers restart the wait.
 constexpr std::chrono::seconds kFinalizationLimit{120};
 constexpr std::chrono::seconds kLateCatalogTime{3};
@@ -39,8 +43,11 @@ Upgrade::Upgrade(World& world, Cluster& cluster)
     : world_(world),
       cluster_(cluster),
       random_(world.scenario.seed + 5),
-      rollout_(world, cluster, Random(random_.Next())),
-      obstacle_(static_cast<Obstacle>(random_.Uniform(world.scenario.finalize_after ? 3 : 4))) {}
+      rollout_(world, cluster, Random(random_.Next())) {
+  // A timer does not wait for the call.
+  const Obstacle last = world.scenario.finalize_after ? Obstacle::kOldProxy : Obstacle::kNoCall;
+  obstacle_ = static_cast<Obstacle>(random_.Uniform(static_cast<uint64_t>(last) + 1));
+}
 
 bool Upgrade::finalized() const { return shard::IsFinalized(world_.catalog.apply_level()); }
 
@@ -125,14 +132,16 @@ bool Upgrade::Finalize() {
   cases_["members rolled back"] = rollout_.rollbacks();
   const char* obstacle = kObstacleNames[static_cast<int>(*obstacle_)];
   world_.trace.Note("upgrade", "the finalization must wait for {}", obstacle);
-  ++cases_[fmt::format("waited for {}", obstacle)];
   rollout_.UpgradeAllButHoldout();
-  if (Holds(Obstacle::kServerDown)) rollout_.StopHoldout();
-  // Meanwhile the last cuts heal, so that meta hears every proxy.
-  world_.loop.RunFor(kObstacleTime / 2);
+  if (Holds(Obstacle::kOldProxy)) world_.loop.RunFor(kLastCutTime);
   if (Holds(Obstacle::kOldProxy) || Holds(Obstacle::kNoCall)) rollout_.Complete();
-  world_.loop.RunFor(kObstacleTime / 2 +
+  if (Holds(Obstacle::kServerDown)) {
+    rollout_.StopHoldout();
+    world_.loop.RunFor(kSlowSurveyGap);
+  }
+  world_.loop.RunFor(kObstacleTime +
                      world_.scenario.finalize_after.value_or(std::chrono::seconds(0)));
+  if (!allowed_from_) ++cases_[fmt::format("waited for {}", obstacle)];
 
   world_.trace.Note("upgrade", "the obstacle ends");
   obstacle_.reset();
