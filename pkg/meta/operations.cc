@@ -265,7 +265,7 @@ absl::StatusOr<uint64_t> Operations::Recover(const catalog::Catalog& catalog, ui
         "them are up, reach each other, and run this release");
   }
   if (AwaitsRecovery(*hub_.Latest()) && shard::IsFinalized(LevelOf(catalog))) {
-    KDB_RETURN_IF_ERROR(reconciler_.finalizer().CheckSuccessors(hub_.Latest()->catalog()));
+    KDB_RETURN_IF_ERROR(reconciler_.finalizer().CheckMetaServers(hub_.Latest()->catalog()));
     KDB_RETURN_IF_ERROR(reconciler_.FinalizeUpgrade(deadline));
   }
   absl::StatusOr<uint64_t> version = log_.Propose(command, deadline);
@@ -308,7 +308,13 @@ absl::Status Operations::RegisterServers(uint64_t gid, const std::vector<std::st
         fmt::format("another call has just created group {}: retry this one", gid));
   }
   KDB_RETURN_IF_ERROR(members.status());
-  KDB_RETURN_IF_ERROR(CheckMayJoin(admin_, state->catalog(), gid, addresses));
+  // A new cluster stops at the ceiling if its founders restart before their first raise.
+  const catalog::Catalog& catalog = state->catalog();
+  if (LevelOf(catalog) == shard::kBeforeFinalization.meta && catalog.groups().empty() &&
+      catalog.retired().empty() && reconciler_.finalizer().CheckMetaServers(catalog).ok()) {
+    KDB_RETURN_IF_ERROR(reconciler_.FinalizeUpgrade(deadline));
+  }
+  KDB_RETURN_IF_ERROR(CheckMayJoin(admin_, hub_.Latest()->catalog(), gid, addresses));
   metalog::Command command;
   command.mutable_register_group()->set_gid(gid);
   command.mutable_register_group()->mutable_members()->Assign(members->begin(), members->end());

@@ -180,6 +180,15 @@ TEST(RecoveryCallTest, AFinalizedCatalogNeedsNewServersAndStaysFinalized) {
   EXPECT_TRUE(kv.owned().at(0).finalized());
 }
 
+TEST(BootstrapTest, AClusterIsNewUntilItHasAGroup) {
+  TestCluster cluster(1, shard::kBeforeFinalization.meta);
+  cluster.Bootstrap();
+  cluster.process(0).Upgrade(kApplyLevel);
+  const FakeKv kv;
+  ASSERT_EQ(cluster.client().Register(1, {kv.address()}, kPatience), absl::OkStatus());
+  EXPECT_EQ(cluster.Catalog().apply_level(), shard::kFinalized.meta);
+}
+
 TEST(BootstrapTest, ItTakesAClusterIdAndAHashSeedOnce) {
   TestCluster cluster(3);
   const std::string id = "0a1b2c3d-0000-4000-8000-000000000001";

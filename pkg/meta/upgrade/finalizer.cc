@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "pkg/base/mutant.h"
 #include "pkg/shard/feature_versions.h"
 #include "pkg/shard/group_name.h"
 
@@ -94,7 +95,7 @@ absl::Status CheckMayJoin(rpc::AdminCalls& admin, const catalog::Catalog& catalo
   if (!shard::IsFinalized(catalog.apply_level())) return absl::OkStatus();
   const auto replies = admin.Status(addresses, kTimeout);
   for (size_t i = 0; i < addresses.size(); ++i) {
-    // Older releases name their version, but no apply level.
+    static_assert(shard::kFinalized.groups == 14, "only older releases name no apply level");
     if (!replies[i].ok() || replies[i]->version().empty() || replies[i]->known_apply_level() > 0)
       continue;
     return absl::FailedPreconditionError(fmt::format(
@@ -144,6 +145,7 @@ Finalizer::Survey Finalizer::AskMembers(const catalog::Catalog& catalog) {
   survey.wait_ms = options_.after_ms();
   int obstacles = 0;
   for (size_t i = 0; i < members.size(); ++i) {
+    if (!replies[i].ok() && KDB_MUTANT(finalize_despite_silent_member)) continue;
     std::optional<UpgradeStatus> obstacle = ObstacleAt(members[i], replies[i]);
     if (!obstacle) {
       survey.wait_ms = std::max(survey.wait_ms, replies[i]->finalize_after_ms());
@@ -175,7 +177,11 @@ Finalizer::Survey Finalizer::AskAll(const catalog::Catalog& catalog, uint64_t te
 
 bool Finalizer::Step(const catalog::Catalog& catalog, uint64_t term) {
   const SteadyTime start = clock_.Now();
-  const Survey survey = AskAll(catalog, term);
+  Survey survey = AskAll(catalog, term);
+  // One lost answer must not restart the wait, or a large cluster would never be finalized.
+  if (survey.obstacle && Status(catalog, {}).state() == UpgradeStatus::DELAY) {
+    survey = AskAll(catalog, term);
+  }
   const SteadyTime now = clock_.Now();
   MutexLock lock(mu_);
   // Slow surveys run less often, so that the reconciler has time for other tasks.
@@ -213,7 +219,7 @@ absl::Status Finalizer::CheckReady(const catalog::Catalog& catalog, uint64_t ter
   }
 }
 
-absl::Status Finalizer::CheckSuccessors(const catalog::Catalog& catalog) {
+absl::Status Finalizer::CheckMetaServers(const catalog::Catalog& catalog) {
   const std::optional<UpgradeStatus> obstacle = AskMembers(catalog).obstacle;
   if (!obstacle) return absl::OkStatus();
   if (obstacle->state() != UpgradeStatus::OLD_SERVER)

@@ -47,13 +47,13 @@ class Finalizer {
   void StartOver();
   bool IsSurveyDue(const catalog::Catalog& catalog) const;
 
-  // These three ask all members, and block for up to kAnswerWithin.
+  // These three ask all members, and block until those answer or kAnswerWithin has passed.
   // Returns whether the upgrade is to be finalized now.
   bool Step(const catalog::Catalog& catalog, uint64_t term);
   // OK if only the wait is left. Errors as FinalizeUpgrade in proto/meta.proto.
   absl::Status CheckReady(const catalog::Catalog& catalog, uint64_t term);
-  // OK if a meta group that awaits recovery can take a finalized catalog.
-  absl::Status CheckSuccessors(const catalog::Catalog& catalog);
+  // For a catalog without groups: OK if all meta servers are up and new.
+  absl::Status CheckMetaServers(const catalog::Catalog& catalog);
 
   metapb::UpgradeStatus Status(const catalog::Catalog& catalog,
                                const std::vector<metapb::GroupUsage>& groups) const;

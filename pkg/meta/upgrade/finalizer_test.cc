@@ -21,6 +21,7 @@ class SurveyedServers final : public rpc::AdminCalls {
   Replies<shardpb::StatusReply> Status(const Addresses& addresses, Timeout) override {
     Replies<shardpb::StatusReply> replies;
     for (const std::string& address : addresses) replies.push_back(answers[address]);
+    if (std::exchange(loses_next_answer, false)) replies.back() = absl::UnavailableError("lost");
     return replies;
   }
   Replies<shardpb::IdentifyReply> Identify(const Addresses&, Timeout) override { return {}; }
@@ -46,6 +47,7 @@ class SurveyedServers final : public rpc::AdminCalls {
   }
 
   std::map<std::string, absl::StatusOr<shardpb::StatusReply>> answers;
+  bool loses_next_answer = false;
 
  private:
   static absl::Status Unused() { return absl::UnimplementedError("not part of a survey"); }
@@ -131,6 +133,13 @@ TEST_F(FinalizerTest, AnOldOrSilentMemberRestartsTheHour) {
   Start("kv:2");
   Start("meta:1");
   EXPECT_FALSE(StepAfter({}));
+  EXPECT_FALSE(StepAfter(minutes(59)));
+  EXPECT_TRUE(StepAfter(minutes(1)));
+}
+
+TEST_F(FinalizerTest, OneLostAnswerDoesNotRestartTheHour) {
+  EXPECT_FALSE(StepAfter({}));
+  servers_.loses_next_answer = true;
   EXPECT_FALSE(StepAfter(minutes(59)));
   EXPECT_TRUE(StepAfter(minutes(1)));
 }

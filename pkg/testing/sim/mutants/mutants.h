@@ -341,6 +341,8 @@ inline constexpr Mutant kMutants[] = {
      Finder::kCluster, 20, "serves again after a restart", kReturns},
 
     // Upgrades.
+    {"finalize_despite_silent_member", "meta finalizes while a member is down", Finder::kCluster,
+     20, "meta has feature version .* too early", "rollbacks=1"},
     {"raise_before_finalization", "a group takes the new feature version once its members are new",
      Finder::kCluster, 10, "has feature version .* too early", "rollbacks=1"},
 
