@@ -195,7 +195,9 @@ inline constexpr Mutant kMutants[] = {
      "quiet=1 moves=0 queues=0 drawn=0 lulls=0 faults=clock,transfer,kill gap=150ms think=5ms "
      "expire-every=5s"},
     {"execute_late", "a command takes effect long after its client was told that its time was over",
-     Finder::kCluster, 1000, "late write"},
+     Finder::kCluster, 100, "late write",
+     "deadline=700ms moves=0 queues=0 drawn=0 lulls=0 backups=0 gap=300ms "
+     "faults=freeze,one-way,partition,break-links"},
 
     // The same log gives the same state.
     {"expiry_step_inherits_count",
