@@ -1,18 +1,19 @@
 """Upgrades the real programs of the previous release under load, rolls back, upgrades again and finalizes. README.md lists the steps."""
 
 import copy
+import json
+import math
 import os
 import pathlib
 import re
 import shutil
 import subprocess
-import time
 
 from e2e.harness import instrumented, play_all, run, snapshots
 from e2e.harness.backups import Archive, EmptyServers, Tool, expect_keys, fill, keys_of, rest_of, run_all
 from e2e.harness.cluster import Failure, die_with_parent, free_ports, wait_for
 from e2e.harness.deployment import Deployment, addresses, await_probe, await_replicas, kill, start, stop, wipe
-from e2e.harness.standalone import Standalone
+from e2e.harness.standalone import Standalone, files_of
 from e2e.harness.two_groups import expect
 from e2e.releases.contents import flushed, unflushed
 from e2e.releases.loads import SETUP, STEADY_DATABASES
@@ -22,7 +23,8 @@ from e2e.releases.traffic import Traffic
 from e2e.releases.upgrades import BEFORE, FINALIZE, Upgrade, kv_servers
 
 PROGRAMS = ("kdb-kv", "kdb-meta", "kdb-proxy", "kdbctl", "kdb-backup")
-TOO_OLD = re.compile(r"apply level \d+.* only.*|was written by release.*")
+TOO_OLD = r"apply level \d+.* only.*"  # from a server of the previous release
+NOISE_MS = instrumented.seconds(2000)  # on a busy machine, any restart may cause an election
 
 
 def previous_release(test):
@@ -43,6 +45,25 @@ def contents(client):
 
 def install(server, release):
     server.program = release.build / "bin" / server.program.name
+
+
+def start_as(server, release):
+    install(server, release)
+    start([server])
+    await_probe([server], "/readyz")
+
+
+def restart(server, release, end=stop):
+    end([server])
+    start_as(server, release)
+
+
+def await_refusal(process, log, pattern, offset=0):
+    """Returns the words with which the process has ended."""
+    wait_for(f"the refusal of the previous release (see {log})", lambda: process.poll() is not None, 60)
+    if process.returncode <= 0 or not (cause := re.search(pattern, log.read_bytes()[offset:].decode())):
+        raise Failure(f"the previous release ended with {process.returncode}, and must say {pattern!r}: see {log}")
+    return cause[0]
 
 
 class ShortLogs(Deployment):
@@ -71,31 +92,28 @@ class Rehearsal:
             start(servers)
             await_probe(servers, "/readyz")
 
-    def restart(self, server, release, end=stop):
-        end([server])
-        install(server, release)
-        start([server])
-        await_probe([server], "/readyz")
-
     def roll(self, release, leave=()):
         """Kills one follower of each group, so that the next program replays a log. All other servers get SIGTERM."""
         for group in (*self.cluster.groups.values(), self.cluster.meta):
             follower, *others = sorted((server for server in group if server not in leave), key=lambda s: s.metric("kdb_raft_is_leader"))
             for server in (follower, *reversed(others)):
-                self.restart(server, release, kill if server is follower else stop)
+                restart(server, release, kill if server is follower else stop)
                 await_replicas(group)
                 self.traffic.await_steps()
         for proxy in self.cluster.proxies:
             if proxy not in leave:
                 with self.traffic.avoiding(proxy.port):
-                    self.restart(proxy, release)
+                    restart(proxy, release)
         self.cluster.test, self.cluster.programs = release, release.build / "bin"
 
-    def timed_roll(self, name, release):
+    def timed_roll(self, name, release, limit_ms=math.inf):
         self.traffic.longest_pause_ms()
         self.roll(release)
         self.new.summary.setdefault("longest_pause_ms", {})[name] = pause = self.traffic.longest_pause_ms()
         self.say(f"{name}: no error, and the longest pause was {pause} ms")
+        if pause > limit_ms:
+            raise Failure(f"{name}: a pause of {pause} ms exceeds the limit of {limit_ms:.0f} ms")
+        return pause
 
     def compare_replicas(self):
         self.cluster.ctl("compare")
@@ -135,7 +153,7 @@ class Rehearsal:
             flushes = leader.metric("kdb_raft_flushes_total")
             write(self.cluster.proxies[0].port, [("SELECT", 4), *(("SET", n % 4, snapshots.VALUE) for n in range(20))])
             wait_for("a flush", lambda flushes=flushes: leader.metric("kdb_raft_flushes_total") > flushes, 60, step=0.1)
-        self.restart(follower, release, kill)
+        start_as(follower, release)
         wait_for(f"a snapshot at {follower.name}", lambda: follower.metric("kdb_snapshots_installed_total"), 60, step=0.2)
         await_replicas(self.cluster.groups[1])
 
@@ -146,12 +164,18 @@ class Rehearsal:
         for gid in (1, 3):
             self.cluster.ctl("shard", "move", gid, "490-510")
         self.compare_replicas()
-        self.restart(second, self.new)
+        restart(second, self.new)
         self.say("snapshots and slots have passed between the releases, in both directions")
 
-    def recover_meta(self):
+    def recover_meta(self, finalized=False):
+        recover = ("recover", "--meta", addresses(self.cluster.meta), "--kv", self.cluster.groups[1][0].address, "--accept-data-loss")
+        if finalized:
+            install(self.cluster.meta[0], self.old)
+            wipe(self.cluster.meta)
+            self.cluster.refused("runs an older release", *recover)
+            install(self.cluster.meta[0], self.new)
         wipe(self.cluster.meta)
-        self.cluster.ctl("recover", "--meta", addresses(self.cluster.meta), "--kv", self.cluster.groups[1][0].address, "--accept-data-loss")
+        self.cluster.ctl(*recover)
         await_probe(self.cluster.meta, "/readyz")
         self.say("meta is recovered")
 
@@ -180,8 +204,8 @@ class Rehearsal:
 
     def upgrade_and_roll_back(self):
         with self.traffic.running():
-            self.timed_roll("rolling restart of the previous release", self.old)
-            self.timed_roll("upgrade", self.new)
+            limit_ms = 2 * self.timed_roll("rolling restart of the previous release", self.old) + NOISE_MS
+            self.timed_roll("upgrade", self.new, limit_ms)
             self.use_the_new_release()
             self.mix_releases()
         points = self.back_up()
@@ -196,7 +220,7 @@ class Rehearsal:
         self.start_all()
         expect_keys("after a crash of all servers", self.read(), before)
         with self.traffic.running():
-            self.timed_roll("rollback", self.old)
+            self.timed_roll("rollback", self.old, limit_ms)
             self.cluster.ctl("shard", "move", 3, "490-510")
         expect_keys("after the rollback", without_loads(self.read()), without_loads(before))
         self.compare_replicas()
@@ -204,30 +228,33 @@ class Rehearsal:
 
     def refuse(self, reason, words):
         self.upgrade.await_status(waits_for=reason)
-        wait_for(f"{words!r} in the status", lambda: words in self.upgrade.status().get("text", ""), 60, step=0.5)
-        self.cluster.refused(words, "--timeout=5", *FINALIZE)
+        wait_for(f"{words!r} in the status", lambda: words in self.upgrade.status()["text"], 60, step=0.5)
+        self.cluster.refused(words, *FINALIZE)
         self.say(f"finalization is refused: {words}")
 
     def upgrade_with_refusals(self):
         member, proxy = self.cluster.groups[2][0], self.cluster.proxies[0]
         self.cluster.test = self.new
         with self.traffic.running():
-            self.cluster.refused("release", *FINALIZE)
+            self.cluster.refused("meta's leader runs an older release", *FINALIZE)
             self.roll(self.new, leave=(member, proxy))
             self.refuse("old_server", f"({member.address}) runs an older release")
-            self.restart(member, self.new)
+            restart(member, self.new)
             for server in (member, min(self.cluster.meta, key=lambda s: s.metric("kdb_raft_is_leader"))):
                 stop([server])
                 self.refuse("server_down", f"({server.address}) does not answer")
-                self.restart(server, self.new, kill)
+                start_as(server, self.new)
             self.refuse("old_proxy", "a proxy")
             with self.traffic.avoiding(proxy.port):
                 stop([proxy])
                 self.upgrade.await_waiting("delay")  # a proxy stores nothing, so a stopped one does not count
-                self.restart(proxy, self.new, kill)
+                start_as(proxy, self.new)
 
-    def crash_in_finalization(self, moment, await_moment):
-        """Leaves the cluster as it was before, by a copy of all directories."""
+    def crash_in_finalization(self, moment, servers, pattern):
+        """Kills all processes when one of these servers writes such a file. Returns whether the cluster is finalized afterwards.
+
+        Then it puts back a copy of all directories, so the cluster is as it was before.
+        """
         stored = self.cluster.meta + kv_servers(self.cluster)
         before = self.read()
         kill(self.cluster.servers)
@@ -235,13 +262,15 @@ class Rehearsal:
             shutil.copytree(server.data, f"{server.data}.copy")
         self.start_all()
         self.upgrade.await_waiting("delay")
+        written = {file: file.stat().st_mtime_ns for server in servers for file in server.data.glob(pattern)}
         with subprocess.Popen(self.cluster.argv(*FINALIZE), stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
                               preexec_fn=die_with_parent) as kdbctl:
-            await_moment()
+            wait_for(f"a write to {pattern}", lambda: any(file.stat().st_mtime_ns != at for file, at in written.items()), 60, step=0.001)
             kill(self.cluster.servers)
             kdbctl.kill()
         self.start_all()
-        if finalized := wait_for("the status", self.upgrade.status, 60)["finalized"]:
+        wait_for("the outcome", lambda: self.upgrade.status()["waits_for"] in ("", "delay"), 90, step=0.5)
+        if finalized := self.upgrade.status()["finalized"]:
             self.upgrade.await_finalized()
         else:
             self.upgrade.await_waiting("delay")
@@ -254,26 +283,30 @@ class Rehearsal:
             shutil.rmtree(server.data)
             os.rename(f"{server.data}.copy", server.data)
         self.start_all()
+        return finalized
 
     def crashes(self):
-        def await_write(files):
-            now = time.time()
-            wait_for("a write of the finalization", lambda: any(file.stat().st_mtime > now for file in files), 60, step=0.001)
-
-        self.crash_in_finalization("at meta's log entry", lambda: await_write([f for s in self.cluster.meta for f in s.data.glob("log/*")]))
-        self.crash_in_finalization("at the first new catalog", lambda: await_write([s.data / "catalog" for s in kv_servers(self.cluster)]))
+        self.crash_in_finalization("at meta's log entry", self.cluster.meta, "log/*.wal")
+        finalized = self.crash_in_finalization("at the first new catalog", kv_servers(self.cluster), "catalog")
+        expect("a finalization that a kv server has seen survives", finalized, True)
 
     def refuse_the_old_program(self, server, end):
         end([server])
         offset = server.log.stat().st_size
         install(server, self.old)
         server.start()
-        code = server.process.wait(instrumented.seconds(60))
+        self.say(f"{server.name}: {await_refusal(server.process, server.log, TOO_OLD, offset)}")
         server.process = None
-        if not (cause := TOO_OLD.search(server.log.read_bytes()[offset:].decode())) or code <= 0:
-            raise Failure(f"the previous release ended with {code}, and must name the feature version: see {server.log}")
-        self.say(f"{server.name}: {cause[0]}")
-        self.restart(server, self.new, kill)
+        start_as(server, self.new)
+
+    def refuse_old_newcomers(self):
+        self.tool(self.new).run("create")
+        self.tool(self.old).refused("apply level", "verify", "--deep")
+        with EmptyServers(self.old, "too-old", (1,)) as empty:
+            self.tool(self.new).refused("this backup needs servers of release", "restore", *empty.flags)
+            for args in (("shard", "join", 4, empty.groups[0]), ("member", "add", 1, empty.groups[0]), ("member", "add", 0, empty.meta)):
+                self.cluster.refused("upgrade that server first", *args)
+            expect("the membership records of the refused servers", list(empty.dir.glob("*/birth")), [])
 
     def finalize(self):
         before = self.read()
@@ -281,14 +314,13 @@ class Rehearsal:
             expect("the feature versions", self.upgrade.versions(), {BEFORE})
             self.upgrade.finalize()
             for server in (self.cluster.groups[2][0], self.cluster.meta[0]):
-                for end in (kill, stop):  # the raise is first only in the log, and then in the state
+                for end in (kill, stop):  # after a kill, the new version may be only in the log
                     self.refuse_the_old_program(server, end)
             self.compare_replicas()
             with self.traffic.avoiding(self.cluster.proxies[0].port):
-                self.restart(self.cluster.proxies[0], self.old)  # an old proxy that was down may come back
-            self.tool(self.new).run("create")
-            self.tool(self.old).refused("apply level", "verify", "--deep")
-            self.recover_meta()
+                restart(self.cluster.proxies[0], self.old)  # an old proxy that was down may come back
+            self.refuse_old_newcomers()
+            self.recover_meta(finalized=True)
             self.upgrade.await_finalized()
             self.cluster.ctl("shard", "move", 1, "490-510")
         expect_keys("after the finalization", without_loads(self.read()), without_loads(before))
@@ -327,15 +359,18 @@ def standalone(new, old):
         wanted = contents(client)
     shutil.copytree(node.dir, new.work / "by-itself")
     with Standalone(new, "standalone", port) as node:
+        state = node.state()
         Upgrade.of_standalone(new, node).finalize()
+    (node.dir / "standalone.json").write_text(json.dumps(state))  # as if the kill had come before this file's update
     with Standalone(new, "by-itself", port, "--finalize-after", "1s") as node:
         Upgrade.of_standalone(new, node).await_finalized()
         node.stop()
-    for name in ("standalone", "by-itself"):
+    files = files_of(node.dir)
+    for name, cause in (("standalone", TOO_OLD), ("by-itself", "was written by release.*")):
         refused = Standalone(old, name, port)
-        if refused.exit_code() == 0 or not (cause := TOO_OLD.search(refused.output())):
-            raise Failure(f"the previous release must refuse a finalized standalone, and name the cause: {refused.output()}")
-        new.say(f"{name}: {cause[0]}")
+        new.say(f"{name}: {await_refusal(refused.process, refused.log, cause)}")
+    expect("the files after the refusal", files_of(node.dir), files)
+    for name in ("standalone", "by-itself"):
         with Standalone(new, name, port) as node, node.client() as client:
             expect_keys("after the refusal", contents(client), wanted)
             Upgrade.of_standalone(new, node).await_finalized()

@@ -43,31 +43,34 @@ def first_release(test):
     with Servers(test.build, directory) as servers:
         check_members(servers, expected)
         upgrade = Upgrade(test, servers.addresses["meta"], [servers.admins["meta"]], [servers.admins["kv"]])
+        expect("the refusal asks for --yes", "--yes" in upgrade.ctl("upgrade", "finalize", code=1), True)
         left = upgrade.await_waiting("delay")["left_seconds"]
         expect(f"{left} s are most of an hour", 3000 < left <= 3600, True)
+        expect(text := upgrade.ctl("upgrade", "status"), "a rollback to 0.8.0 is possible" in text, True)
         upgrade.finalize()
         upgrade.finalize()  # a script may repeat the command
         check_data(servers, expected)
         check_writes(servers)
 
 
-def check_first_command(client, upgrade):
-    expect("SET", client.run("SET", "first", 1), OK)
-    expect("the feature version at the first command", upgrade.versions(), {FINALIZED})
+def check_first_command(connect, upgrade):
+    expect("the feature version before the first command", upgrade.versions(), {FINALIZED})
+    with connect() as client:
+        expect("SET", client.run("SET", "first", 1), OK)
     upgrade.await_finalized()
 
 
 def new_cluster(test):
     with Deployment(test, metas=3) as cluster:
-        cluster.add_group(1, "0-1023")
-        await_probe(cluster.proxies, "/readyz")
-        with cluster.client() as client:
-            check_first_command(client, Upgrade.of_cluster(test, cluster))
+        gid = cluster.empty_group(1)
+        cluster.ctl("shard", "join", gid, cluster.groups[gid][0].address)
+        cluster.ctl("shard", "move", gid, "0-1023")
+        check_first_command(cluster.client, Upgrade.of_cluster(test, cluster))
 
 
 def new_standalone(test):
-    with Standalone(test, "standalone", free_ports(1), "--finalize-after", "never") as node, node.client() as client:
-        check_first_command(client, Upgrade.of_standalone(test, node))
+    with Standalone(test, "standalone", free_ports(1), "--finalize-after", "never") as node:
+        check_first_command(node.client, Upgrade.of_standalone(test, node))
 
 
 def finalize(test):

@@ -53,8 +53,8 @@ class Traffic:
                 self.await_steps()
             finally:
                 stop.set()
-        for task in self._tasks:
-            task.result()
+                for task in self._tasks:
+                    task.result()
 
     def await_steps(self) -> None:
         """Returns when each load has finished a step that began after this call."""

@@ -39,15 +39,14 @@ class Upgrade:
 
         return cls(test, node.state()["meta"], admins("kdb-meta"), admins("kdb-kv"))
 
-    def _ctl(self, *args: str) -> str:
+    def ctl(self, *args: str, code: int = 0) -> str:
         result = subprocess.run([*self.argv, *args], stdin=subprocess.DEVNULL, capture_output=True, text=True,
                                 timeout=instrumented.seconds(180), check=False)
-        expect(f"the exit code of kdbctl {args}, after {result.stderr!r}", result.returncode, 0)
-        return result.stdout
+        expect(f"the exit code of kdbctl {args}, after {result.stderr!r}", result.returncode, code)
+        return result.stderr if code else result.stdout
 
     def status(self) -> dict[str, Any]:
-        """The result is empty while meta's leader does not answer."""
-        return json.loads(self._ctl("status", "--json"))["upgrade"] or {}
+        return dict(json.loads(self.ctl("status", "--json"))["upgrade"])
 
     def versions(self) -> set[float]:
         return {metric(admin, "kdb_apply_level") for admin in self.kv_admins}
@@ -76,5 +75,5 @@ class Upgrade:
         self._await_metrics(FINALIZED)
 
     def finalize(self) -> None:
-        self._ctl(*FINALIZE)
+        self.ctl(*FINALIZE)
         self.await_finalized()
