@@ -4,13 +4,13 @@ import json
 import tarfile
 
 from e2e.harness import play_all, run
-from e2e.harness.cluster import free_ports
+from e2e.harness.cluster import free_ports, wait_for
 from e2e.harness.deployment import Deployment, await_probe, start, stop
 from e2e.harness.standalone import Standalone
 from e2e.harness.two_groups import OK, expect
 from e2e.releases.cluster_test import HERE, check_cluster, started
 from e2e.releases.releases_test import Servers, check_data, check_members, check_writes
-from e2e.releases.upgrades import FINALIZE, FINALIZED, Upgrade
+from e2e.releases.upgrades import BEFORE, FINALIZE, FINALIZED, Upgrade
 
 
 def restart_meta(cluster, finalize_after):
@@ -68,13 +68,31 @@ def new_cluster(test):
         check_first_command(cluster.client, Upgrade.of_cluster(test, cluster))
 
 
+def old_learner(test):
+    """A server that halts at the group's feature version must not get a vote."""
+    with Deployment(test, "learner") as cluster:
+        gid = cluster.add_group(1, "0-1023")
+        old = cluster.server("kv", "old")
+        old.flags.append(f"--max-apply-level={BEFORE}")
+        start([old])
+        cluster.ctl("member", "add", gid, old.address)
+        wait_for("the halt of the old server", old.ended_by_itself, 60)
+        cause = f"supports only feature version {BEFORE}"
+        wait_for("the cause in member list", lambda: cause in cluster.ctl("member", "list", gid), 60)
+        with cluster.client() as client:
+            expect("SET", client.run("SET", "key", 1), OK)
+        old.flags.pop()
+        start([old])
+        await_probe([old], "/readyz")
+
+
 def new_standalone(test):
     with Standalone(test, "standalone", free_ports(1), "--finalize-after", "never") as node:
         check_first_command(node.client, Upgrade.of_standalone(test, node))
 
 
 def finalize(test):
-    play_all(test, [lambda scene=scene: scene(test) for scene in (previous_release, first_release, new_cluster, new_standalone)])
+    play_all(test, [lambda scene=scene: scene(test) for scene in (previous_release, first_release, new_cluster, old_learner, new_standalone)])
 
 
 if __name__ == "__main__":

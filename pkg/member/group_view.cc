@@ -197,6 +197,16 @@ GroupView::Levels GroupView::OtherLevels() const {
   return levels;
 }
 
+absl::Status GroupView::CheckSupportsLevel(raft::NodeId id) const {
+  MutexLock lock(mu_);
+  const auto said = levels_.find(id);
+  if (said == levels_.end() || said->second >= level_in_force_) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      fmt::format("its release supports only feature version {}, and {} has {}: upgrade that "
+                  "server, or remove the member",
+                  said->second, name_, level_in_force_.load()));
+}
+
 void GroupView::OnRemoved(std::function<void(const absl::Status&)> removed) {
   on_removed_ = std::move(removed);
 }

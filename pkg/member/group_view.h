@@ -81,6 +81,9 @@ class GroupView {
     bool complete = true;          // all have
   };
   Levels OtherLevels() const;
+  void SetLevelInForce(uint32_t level) { level_in_force_ = level; }
+  // FAILED_PRECONDITION if member `id` has said that it supports less than the level in force.
+  absl::Status CheckSupportsLevel(raft::NodeId id) const;
 
   // `removed` is called once it is known that this member is one no more, by its own log, and again
   // when others say so: nothing that it knows gets newer. It gets what to do. From any thread; must
@@ -134,6 +137,7 @@ class GroupView {
   const std::string name_;  // of the group, for logs
   const obs::Logger logger_;
   std::atomic<uint64_t> version_ = 0;
+  std::atomic<uint32_t> level_in_force_ = 0;
 
   std::function<void(const absl::Status&)> on_removed_ = [](const absl::Status&) {};
   std::function<void()> on_fenced_peer_ = [] {};

@@ -29,6 +29,7 @@ void LevelWatch::StopLeading() {
 }
 
 void LevelWatch::Look() {
+  parts_.group.SetLevelInForce(level());
   const GroupView::Levels others = parts_.group.OtherLevels();
   const uint32_t target = Target(others);
   bool raise = false, near = false;

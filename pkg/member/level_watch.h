@@ -26,7 +26,7 @@ class LevelWatch {
 
   // All outlive it.
   struct Parts {
-    const GroupView& group;
+    GroupView& group;
     const Clock& clock;
     obs::Logger logger;
     uint32_t known = 0;                 // by this program

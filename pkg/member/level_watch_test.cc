@@ -145,6 +145,17 @@ TEST_F(LevelWatchTest, NobodyWaitsInVain) {
   EXPECT_THAT(used_, ElementsAre(1, 2, 3, 4));
 }
 
+TEST_F(LevelWatchTest, TheGroupKnowsWhichMemberIsTooOld) {
+  Say(2, 1);
+  Say(3, 2);
+  EXPECT_EQ(group_.CheckSupportsLevel(2), absl::OkStatus());
+  applied_ = 2;
+  levels_.Look();
+  EXPECT_THAT(group_.CheckSupportsLevel(2).ToString(),
+              ::testing::HasSubstr("only feature version 1, and group 7 has 2"));
+  EXPECT_EQ(group_.CheckSupportsLevel(3), absl::OkStatus());
+}
+
 class LevelCeilingTest : public LevelWatchTest {
  protected:
   LevelCeilingTest() : LevelWatchTest(1) {}

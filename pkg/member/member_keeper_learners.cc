@@ -52,6 +52,9 @@ void MemberKeeper::LookAt(const Situation& now, const catalog::Member& member) {
   std::string waits_for;
   if (absl::Status told = Tell(member); !told.ok()) {
     waits_for = fmt::format("it has no membership record yet: {}", std::string(told.message()));
+  } else if (absl::Status able = parts_.group.CheckSupportsLevel(id); !able.ok()) {
+    // The learner can store the whole log before it halts, and so seems to have caught up.
+    waits_for = std::string(able.message());
   } else if (const raft::ProgressStatus* progress = FindProgress(now.status, id)) {
     const raft::Index last = now.status.last_index;
     if (learner.catch_up.Observe(*progress, last, parts_.clock.Monotonic())) {

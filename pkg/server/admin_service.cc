@@ -48,7 +48,7 @@ grpc::ServerUnaryReactor* AdminService::OwnSlots(grpc::CallbackServerContext* co
   if (absl::Status s = (*member)->keeper().CheckLeader(); !s.ok()) {
     done(s);
   } else {
-    // A new group may lack the catalog, and its first session shall find the newest level.
+    // A new group may lack the catalog, and its first session must find the newest level.
     if (request->finalized()) ReplicaOf(**member).NoteFinalized();
     ReplicaOf(**member).OwnSlots(own, done);
   }

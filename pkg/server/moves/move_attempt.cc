@@ -45,7 +45,8 @@ Obstacle ObstacleAtTarget(uint64_t gid, const absl::Status& error) {
     return {Progress::ROOM, fmt::format("room on the disks of group {}", gid)};
   }
   if (absl::IsUnimplemented(error)) {
-    return {Progress::UPGRADE, fmt::format("the upgrade of all members of group {}", gid)};
+    return {Progress::UPGRADE,
+            fmt::format("the upgrade of all members of group {}, which must all be up", gid)};
   }
   if (absl::IsUnavailable(error)) {
     return {Progress::TARGET, fmt::format("a leader of group {} that answers", gid)};
