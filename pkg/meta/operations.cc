@@ -308,13 +308,16 @@ absl::Status Operations::RegisterServers(uint64_t gid, const std::vector<std::st
         fmt::format("another call has just created group {}: retry this one", gid));
   }
   KDB_RETURN_IF_ERROR(members.status());
+  KDB_RETURN_IF_ERROR(CheckMayJoin(admin_, state->catalog(), gid, addresses));
   // A new cluster stops at the ceiling if its founders restart before their first raise.
-  const catalog::Catalog& catalog = state->catalog();
-  if (LevelOf(catalog) == shard::kBeforeFinalization.meta && catalog.groups().empty() &&
-      catalog.retired().empty() && reconciler_.finalizer().CheckMetaServers(catalog).ok()) {
-    KDB_RETURN_IF_ERROR(reconciler_.FinalizeUpgrade(deadline));
+  if (catalog::Catalog raised = state->catalog();
+      LevelOf(raised) == shard::kBeforeFinalization.meta && raised.groups().empty() &&
+      raised.retired().empty()) {
+    raised.set_apply_level(shard::kFinalized.meta);
+    const bool all_new = CheckMayJoin(admin_, raised, gid, addresses).ok() &&
+                         reconciler_.finalizer().CheckMetaServers(raised).ok();
+    if (all_new) KDB_RETURN_IF_ERROR(reconciler_.FinalizeUpgrade(deadline));
   }
-  KDB_RETURN_IF_ERROR(CheckMayJoin(admin_, hub_.Latest()->catalog(), gid, addresses));
   metalog::Command command;
   command.mutable_register_group()->set_gid(gid);
   command.mutable_register_group()->mutable_members()->Assign(members->begin(), members->end());
