@@ -122,7 +122,7 @@ Outcome ReportOldImage(Scope& scope) {
       fmt::format("the tag of {0} names a release that cannot read this cluster's data (feature "
                   "version {1}), so all pods keep {2}. Set spec.image to release {3} or later, for "
                   "example with `helm upgrade`. To run the older release, restore a backup from "
-                  "before the upgrade was finalized into a new KDBCluster. If the tag is your own "
+                  "before the upgrade into a new KDBCluster. If the tag is your own "
                   "number, name the image by its digest alone",
                   scope.refused_image, scope.versions.groups, scope.image, scope.versions.release));
 }
