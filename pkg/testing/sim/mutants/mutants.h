@@ -352,7 +352,9 @@ inline constexpr Mutant kMutants[] = {
     {"repeat_executes_again", "a batch that comes again is executed again", Finder::kCluster, 100,
      "not linearizable|counter .* is|log .* times"},
     {"retry_in_new_session", "the proxy sends again what the group may have executed and forgotten",
-     Finder::kCluster, 800, "not linearizable"},
+     Finder::kCluster, 100, "not linearizable",
+     "silence=500ms silence-every=200ms deadline=10s moves=0 queues=0 drawn=0 lulls=0 backups=0 "
+     "gap=300ms faults=one-way,partition,break-links"},
     {"retry_with_other_bytes", "a batch's number stands for other commands when it is sent again",
      Finder::kCluster, 100, "not linearizable"},
     {"write_overtakes_read", "a client's write takes effect before its earlier read",
