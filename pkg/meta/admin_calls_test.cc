@@ -88,7 +88,7 @@ TEST_F(AdminCallsTest, EveryAdminCallRefusesAnotherCluster) {
       {"ListCrossSlot", [](auto& meta) { return meta.ListCrossSlot(kPatience).status(); }},
       {"FinalizeUpgrade", [](auto& meta) { return meta.FinalizeUpgrade(kPatience); }},
       {"ForgetCommands", [](auto& meta) { return meta.ForgetCommands({}, kPatience); }},
-      {"ReportProxy", [](auto& meta) { return meta.ReportProxy({}, kPatience); }},
+      {"ReportProxy", [](auto& meta) { return meta.ReportProxy({}, kPatience).status(); }},
       {"ListUsers", [](auto& meta) { return meta.ListUsers(kPatience).status(); }},
       {"ChangeUsers", [](auto& meta) { return meta.ChangeUsers({}, kPatience).status(); }},
       {"Query", [](auto& meta) { return meta.Query(kPatience).status(); }},

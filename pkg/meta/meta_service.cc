@@ -176,9 +176,10 @@ grpc::ServerUnaryReactor* MetaService::FinalizeUpgrade(
 
 grpc::ServerUnaryReactor* MetaService::ReportProxy(grpc::CallbackServerContext* context,
                                                    const metapb::ReportProxyRequest* request,
-                                                   metapb::ReportProxyReply*) {
-  return RunOn(parts_.short_calls, context,
-               [this, request](SteadyTime) { return parts_.operations.ReportProxy(*request); });
+                                                   metapb::ReportProxyReply* reply) {
+  return RunOn(parts_.short_calls, context, [this, request, reply](SteadyTime) {
+    return parts_.operations.ReportProxy(*request, reply);
+  });
 }
 
 grpc::ServerUnaryReactor* MetaService::TransferLeader(grpc::CallbackServerContext* context,

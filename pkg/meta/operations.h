@@ -73,7 +73,8 @@ class Operations {
                           rescuepb::StepReply* reply);
   // The catalog's version.
   absl::StatusOr<uint64_t> Report(const metapb::ReportRequest& request, SteadyTime deadline);
-  absl::Status ReportProxy(const metapb::ReportProxyRequest& request);
+  absl::Status ReportProxy(const metapb::ReportProxyRequest& request,
+                           metapb::ReportProxyReply* reply);
   // Returns the catalog's version. Errors as proto/recovery.proto says.
   absl::StatusOr<uint64_t> Recover(const catalog::Catalog& catalog, uint64_t index_base,
                                    SteadyTime deadline);

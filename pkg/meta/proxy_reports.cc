@@ -123,6 +123,7 @@ absl::Status ProxyReports::Record(const metapb::ReportProxyRequest& report) {
     AddCount(count, kept.counted.add_counts());
   }
   if (report.has_catalog_version()) kept.counted.set_catalog_version(report.catalog_version());
+  if (report.has_reached_all_ms()) kept.counted.set_reached_all_ms(report.reached_all_ms());
   if (report.host().size() <= kMaxText) kept.counted.set_host(report.host());
   kept.counted.set_runs_rounds(report.runs_rounds());
   kept.counted.set_known_apply_level(report.known_apply_level());
@@ -147,6 +148,22 @@ absl::Status ProxyReports::Record(const metapb::ReportProxyRequest& report) {
   // A late report must not undo a newer one.
   if (report.period_ms() >= last.counted.period_ms()) last = std::move(kept);
   return absl::OkStatus();
+}
+
+metapb::ReportProxyReply ProxyReports::ReplyTo(const std::string& proxy) {
+  metapb::ReportProxyReply reply;
+  MutexLock lock(mu_);
+  const SteadyTime now = clock_.Now();
+  for (const auto& [name, report] : reports_) {
+    if (name == proxy || !report.counted.has_reached_all_ms()) continue;
+    const auto since_report =
+        static_cast<uint64_t>((now - report.at) / std::chrono::milliseconds(1));
+    const uint64_t age = SaturatedSum(report.counted.reached_all_ms(), since_report);
+    if (!reply.has_other_reached_all_ms() || age < reply.other_reached_all_ms()) {
+      reply.set_other_reached_all_ms(age);
+    }
+  }
+  return reply;
 }
 
 void ProxyReports::ForgetSilentLocked() {

@@ -54,6 +54,8 @@ class ProxyReports {
   // INVALID_ARGUMENT: a name is missing or too long, or there are too many counts.
   // RESOURCE_EXHAUSTED: kMaxProxies others report already.
   absl::Status Record(const metapb::ReportProxyRequest& report);
+  // Tells `proxy` how long ago another proxy reached every group.
+  metapb::ReportProxyReply ReplyTo(const std::string& proxy);
   // `term` is that of this leader. The groups' counts become rows of their own.
   metapb::ListCrossSlotReply List(uint64_t term, const GroupCounts& groups);
   // Returns the names of the rows of List that need one group.

@@ -37,6 +37,21 @@ class ProxyReportsTest : public ::testing::Test {
   ProxyReports reports_{clock_};
 };
 
+TEST_F(ProxyReportsTest, TellsAProxyWhenTheBestOtherProxyReachedEveryGroup) {
+  for (const auto& [proxy, age] : {std::pair("a", 100u), {"b", 900u}, {"c", 500u}}) {
+    metapb::ReportProxyRequest report = From(proxy, 1000, 0);
+    report.set_reached_all_ms(age);
+    ASSERT_EQ(reports_.Record(report), absl::OkStatus());
+  }
+  loop_.RunFor(std::chrono::seconds(2));
+  EXPECT_EQ(reports_.ReplyTo("a").other_reached_all_ms(), 2500u);
+  EXPECT_EQ(reports_.ReplyTo("b").other_reached_all_ms(), 2100u);
+
+  ASSERT_EQ(reports_.Record(From("b", 3000, 0)), absl::OkStatus());
+  ASSERT_EQ(reports_.Record(From("c", 3000, 0)), absl::OkStatus());
+  EXPECT_FALSE(reports_.ReplyTo("a").has_other_reached_all_ms());
+}
+
 TEST_F(ProxyReportsTest, SumsTheNewestReportOfEachProxy) {
   for (const auto& report : {From("a", 5, 1), From("a", 10, 2), From("a", 5, 1), From("b", 7, 4)}) {
     ASSERT_TRUE(reports_.Record(report).ok());

@@ -102,7 +102,7 @@ class MetaCatalogAdmin final : public CatalogAdmin {
       done(rpc::EditUsers(*Meta(), edit, kUsersTimeout));
     });
   }
-  void ReportProxy(metapb::ReportProxyRequest request, Done done) override {
+  void ReportProxy(metapb::ReportProxyRequest request, ReportDone done) override {
     if (background_->Backlog() >= kMaxWaiting) return done(TooMany());
     background_->Post([this, request = std::move(request), done = std::move(done)]() mutable {
       done(Meta()->ReportProxy(request, query_timeout_));
@@ -205,7 +205,7 @@ class NoMeta final : public CatalogAdmin {
   void Leave(uint64_t, Done done) override { done(Unavailable()); }
   void Move(uint64_t, std::vector<uint32_t>, Done done) override { done(Unavailable()); }
   void EditUsers(rpc::UsersEdit, UsersDone done) override { done(Unavailable()); }
-  void ReportProxy(metapb::ReportProxyRequest, Done done) override { done(Unavailable()); }
+  void ReportProxy(metapb::ReportProxyRequest, ReportDone done) override { done(Unavailable()); }
 
  private:
   static absl::Status Unavailable() {

@@ -22,6 +22,7 @@ class CatalogAdmin {
  public:
   using Done = absl::AnyInvocable<void(absl::Status)>;
   using QueryDone = absl::AnyInvocable<void(absl::StatusOr<metapb::QueryReply>)>;
+  using ReportDone = absl::AnyInvocable<void(absl::StatusOr<metapb::ReportProxyReply>)>;
   using UsersDone = absl::AnyInvocable<void(absl::StatusOr<metapb::UsersReply>)>;
   using WeightsDone = absl::AnyInvocable<void(absl::StatusOr<metapb::ListWeightsReply>)>;
 
@@ -37,7 +38,7 @@ class CatalogAdmin {
   virtual void Move(uint64_t gid, std::vector<uint32_t> slots, Done done) = 0;
   // As rpc::EditUsers. `edit` runs on any thread.
   virtual void EditUsers(rpc::UsersEdit edit, UsersDone done) = 0;
-  virtual void ReportProxy(metapb::ReportProxyRequest request, Done done) = 0;
+  virtual void ReportProxy(metapb::ReportProxyRequest request, ReportDone done) = 0;
   // Where the catalog says that meta's servers are, beside those that were configured, and whose it
   // is: calls are for this cluster, unless one was configured.
   virtual void Learn(const std::vector<std::string>&, const std::string&) {}

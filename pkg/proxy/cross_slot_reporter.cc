@@ -1,10 +1,17 @@
 #include "pkg/proxy/cross_slot_reporter.h"
 
 #include <algorithm>
+#include <optional>
 
 #include "pkg/shard/feature_versions.h"
 
 namespace kdb::proxy {
+namespace {
+
+// A proxy that asks its groups every second counts as reaching them within this silence.
+constexpr std::chrono::seconds kReachedWithin{3};
+
+}  // namespace
 
 void CrossSlotTotals::Add(const routing::CrossSlotTally& more) {
   MutexLock lock(mu_);
@@ -16,18 +23,24 @@ routing::CrossSlotTally CrossSlotTotals::Get() const {
   return tally_;
 }
 
-void CrossSlotReporter::Turn(Clock::Duration uptime, const CatalogsInForce& catalogs) {
+void CrossSlotReporter::Turn(Clock::Duration now, const CatalogsInForce& catalogs) {
   key_rates_.sampler().Relax();
   const bool awaited =
       reported_version_ < catalogs.abandoned_at && catalogs.abandoned_at <= catalogs.version;
   const routing::CrossSlotTally tally = totals_.Get();
   const std::ptrdiff_t one_group_rows =
       std::ranges::count(tally.rows(), true, &routing::CrossSlotTally::Row::needs_one_group);
+  const Clock::Duration silence = shards_.Silence(now);
+  if (silence >= ShardWatch::kPatience && !failing_) turns_to_wait_ = std::min(turns_to_wait_, 1);
   if (turns_to_wait_-- > 0 && !awaited && one_group_rows == reported_one_group_rows_) return;
   reported_one_group_rows_ = one_group_rows;
   reported_version_ = catalogs.version;
   turns_to_wait_ = kTurnsPerReport - 1;
+  const Clock::Duration uptime = now - started_;
   metapb::ReportProxyRequest request;
+  if (silence < kReachedWithin && shards_.HasHeardAll()) {
+    request.set_reached_all_ms(static_cast<uint64_t>(silence / std::chrono::milliseconds(1)));
+  }
   request.set_proxy(proxy_);
   request.set_host(host_);
   request.set_catalog_version(catalogs.version);
@@ -52,12 +65,20 @@ void CrossSlotReporter::Turn(Clock::Duration uptime, const CatalogsInForce& cata
     reported.set_count(pattern.count);
   }
   key_rates_.FillReport(uptime, request);
-  meta_.ReportProxy(std::move(request), [this](const absl::Status& status) { OnAnswer(status); });
+  meta_.ReportProxy(std::move(request), [this, now](const auto& reply) { OnAnswer(now, reply); });
 }
 
 // Each report has all counts, so a lost one needs no retry. An earlier release of meta does not
 // know the call.
-void CrossSlotReporter::OnAnswer(const absl::Status& status) {
+void CrossSlotReporter::OnAnswer(Clock::Duration sent_at,
+                                 const absl::StatusOr<metapb::ReportProxyReply>& reply) {
+  if (reply.ok()) {
+    const std::chrono::milliseconds age(
+        std::min<uint64_t>(reply->other_reached_all_ms(), UINT32_MAX));
+    shards_.NoteOtherReachedAll(reply->has_other_reached_all_ms() ? std::optional(sent_at - age)
+                                                                  : std::nullopt);
+  }
+  const absl::Status& status = reply.status();
   const bool failed = !status.ok() && !absl::IsUnimplemented(status);
   if (failing_.exchange(failed) || !failed) return;
   logger_->info("cannot report commands with keys in several slots to meta: {}",

@@ -1,7 +1,7 @@
 // Tells meta which commands of this proxy had keys in several slots. `kdbctl rebalance --dry-run`
 // and the operator read the sums before a cluster gets its second group. `kdbctl rounds` shows
 // the keys of those that ran in rounds. A rescue waits for the catalog version in the report.
-// The report also carries the hot keys.
+// The report also carries the hot keys, and tells other proxies that this one reaches every group.
 #pragma once
 
 #include <atomic>
@@ -14,6 +14,7 @@
 #include "pkg/obs/log.h"
 #include "pkg/proxy/catalog_admin.h"
 #include "pkg/proxy/hot_keys/key_rates.h"
+#include "pkg/proxy/shard_watch.h"
 #include "pkg/routing/cross_slot_tally.h"
 
 namespace kdb::proxy {
@@ -41,28 +42,34 @@ class CrossSlotReporter {
   static constexpr std::chrono::milliseconds kTurn{500};
   static constexpr int kTurnsPerReport = 10;
 
-  // `proxy` differs with every start.
-  CrossSlotReporter(std::string proxy, std::string host, const CrossSlotTotals& totals,
-                    KeyRates& key_rates, CatalogAdmin& meta, obs::Logger logger)
+  // `proxy` differs with every start. Times are monotonic.
+  CrossSlotReporter(std::string proxy, std::string host, Clock::Duration started,
+                    const CrossSlotTotals& totals, KeyRates& key_rates, ShardWatch& shards,
+                    CatalogAdmin& meta, obs::Logger logger)
       : proxy_(std::move(proxy)),
         host_(std::move(host)),
+        started_(started),
         totals_(totals),
         key_rates_(key_rates),
+        shards_(shards),
         meta_(meta),
         logger_(std::move(logger)) {}
 
   // Every kTurn. The first call reports, also without counts: meta learns that the proxy runs.
   // So does the first call at which all threads know of a newly abandoned group, and the first
   // after a new command that needs one group: the proxy may stop before its next report.
-  void Turn(Clock::Duration uptime, const CatalogsInForce& catalogs);
+  // While a group is silent, reports follow each other sooner.
+  void Turn(Clock::Duration now, const CatalogsInForce& catalogs);
 
  private:
-  void OnAnswer(const absl::Status& status);
+  void OnAnswer(Clock::Duration sent_at, const absl::StatusOr<metapb::ReportProxyReply>& reply);
 
   const std::string proxy_;
   const std::string host_;
+  const Clock::Duration started_;
   const CrossSlotTotals& totals_;
   KeyRates& key_rates_;
+  ShardWatch& shards_;
   CatalogAdmin& meta_;
   const obs::Logger logger_;
   int turns_to_wait_ = 0;

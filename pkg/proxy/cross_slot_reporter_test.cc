@@ -6,6 +6,7 @@
 #include <sstream>
 
 #include "pkg/proxy/commands/local_fixture_test.h"
+#include "pkg/routing/router_fixture_test.h"
 #include "pkg/routing/shard_op.h"
 
 namespace kdb::proxy {
@@ -31,9 +32,34 @@ class CrossSlotReporterTest : public ::testing::Test {
   ScriptedCatalog meta_;
   CatalogsInForce catalogs_{.version = 7};
   KeyRates key_rates_;
-  CrossSlotReporter reporter_{"p/1",      "proxy-0", totals_,
-                              key_rates_, meta_,     obs::StreamLogger(log_)};
+  ShardWatch shards_{obs::NullLogger()};
+  CrossSlotReporter reporter_{"p/1",      "proxy-0", {},    totals_,
+                              key_rates_, shards_,   meta_, obs::StreamLogger(log_)};
 };
+
+TEST_F(CrossSlotReporterTest, ClaimsToReachAllGroupsOnlyAfterRecentAnswers) {
+  shards_.SetCatalog(*routing::TableOf(1, {{1, 0, 1023}}), uptime_);
+  RunFor(std::chrono::seconds(4));
+  EXPECT_FALSE(meta_.reports.back().has_reached_all_ms());
+  shards_.NoteAnswers(std::vector<uint64_t>{1}, uptime_);
+  RunFor(std::chrono::seconds(2));
+  EXPECT_EQ(meta_.reports.back().reached_all_ms(), 1500u);
+  RunFor(std::chrono::seconds(5));
+  EXPECT_FALSE(meta_.reports.back().has_reached_all_ms());
+}
+
+TEST_F(CrossSlotReporterTest, LearnsOfOtherProxiesEverySecondWhileAGroupIsSilent) {
+  shards_.SetCatalog(*routing::TableOf(1, {{1, 0, 1023}}), uptime_);
+  RunFor(std::chrono::seconds(6));
+  meta_.report_reply.set_other_reached_all_ms(700);
+  RunFor(std::chrono::seconds(1));
+  shards_.NoteAnswers({}, uptime_);
+  EXPECT_TRUE(shards_.cut_off());
+  meta_.report_reply.Clear();
+  RunFor(std::chrono::seconds(1));
+  shards_.NoteAnswers({}, uptime_);
+  EXPECT_FALSE(shards_.cut_off());
+}
 
 TEST_F(CrossSlotReporterTest, ReportsAtOnceAndThenEveryFiveSecondsAllSinceTheStart) {
   RunFor(CrossSlotReporter::kTurn);

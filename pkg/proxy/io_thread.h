@@ -73,7 +73,7 @@ struct IoShared {
   obs::LimitedLog refusals{logger};
   std::vector<IoThread*> threads{};      // before the first starts
   std::atomic<int64_t> output_bytes{0};  // unread replies of all clients
-  ShardWatch shards{};
+  ShardWatch shards{logger};
   CrossSlotTotals cross_slots{};
   MonitorHub monitors{};
 

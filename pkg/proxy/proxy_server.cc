@@ -75,8 +75,8 @@ ProxyServer::ProxyServer(const ProxyOptions& options, const Clock& clock, Random
   info_.max_clients = options.max_clients;
   info_.deadline = options.deadline;
   info_.started = clock_.Monotonic();
-  reporter_.emplace(fmt::format("{}/{}", options.name, info_.run_id), HostName(),
-                    shared_.cross_slots, info_.key_rates, *catalog_, logger_);
+  reporter_.emplace(fmt::format("{}/{}", options.name, info_.run_id), HostName(), info_.started,
+                    shared_.cross_slots, info_.key_rates, shared_.shards, *catalog_, logger_);
 }
 
 absl::Status ProxyServer::Start() {
@@ -118,7 +118,7 @@ void ProxyServer::Report() {
   for (const auto& thread : threads_) {
     catalogs.version = std::min(catalogs.version, thread->catalog_version());
   }
-  reporter_->Turn(clock_.Monotonic() - info_.started, catalogs);
+  reporter_->Turn(clock_.Monotonic(), catalogs);
 }
 
 void ProxyServer::CreateThreads() {
@@ -217,7 +217,7 @@ void ProxyServer::OnCatalog(const catalog::Catalog& catalog) {
   catalog_->FollowRecovery(catalog);
   catalog_->Learn(rpc::MetaServersOf(catalog), catalog.cluster_id());
   info_.certain_replicas.store(CertainReplicas(catalog));
-  if (!(*table)->serving_groups().empty()) shared_.shards.Expect(clock_.Monotonic());
+  shared_.shards.SetCatalog(**table, clock_.Monotonic());
   // First: who was answered by the table finds the server ready.
   const bool is_first = !loaded_.exchange(true);
   abandoned_at_.store(catalog.rescue().abandoned_at());

@@ -2,6 +2,8 @@
 
 #include <gmock/gmock.h>
 
+#include <sstream>
+
 #include "pkg/routing/router_fixture_test.h"
 
 namespace kdb::proxy {
@@ -16,8 +18,16 @@ class ShardWatchTest : public routing::RouterFixture {
  protected:
   void SetUp() override {
     RouterFixture::SetUp();
-    Settle();  // to the watch, time 0 means that no answer is expected
     probe_ = std::make_unique<ShardProbe>(*router_, watch_, /*asks=*/true);
+  }
+  void SetCatalog(const std::shared_ptr<const shard::SlotTable>& table) {
+    router_->SetCatalog(table);
+    watch_.SetCatalog(*table, Now());
+  }
+  void SetTwoGroups() {
+    catalog::Catalog catalog = routing::TableOf(1, {{1, 0, 511}, {2, 512, 1023}})->catalog();
+    catalog.mutable_groups(1)->set_leader(3);
+    SetCatalog(*shard::SlotTable::Build(catalog));
   }
   // Group 1 answers what it is asked while it lives; others never do.
   void TurnFor(Clock::Duration span) {
@@ -38,7 +48,8 @@ class ShardWatchTest : public routing::RouterFixture {
   Clock::Duration Now() const { return clock_.Monotonic(); }
   bool ready() const { return watch_.Check(Now()).ok(); }
 
-  ShardWatch watch_;
+  std::ostringstream log_;
+  ShardWatch watch_{obs::StreamLogger(log_)};
   std::unique_ptr<ShardProbe> probe_;
   bool lives_ = true;
   size_t questions_ = 0;
@@ -46,7 +57,7 @@ class ShardWatchTest : public routing::RouterFixture {
 
 TEST_F(ShardWatchTest, AnIdleProxyAsksAndStaysReady) {
   Ready();
-  watch_.Expect(Now());
+  watch_.SetCatalog(*routing::TableOf(1, {{1, 0, 1023}}), Now());
   for (int i = 0; i < 20; ++i) {
     TurnFor(seconds(1));
     EXPECT_TRUE(ready()) << i;
@@ -57,7 +68,7 @@ TEST_F(ShardWatchTest, AnIdleProxyAsksAndStaysReady) {
 
 TEST_F(ShardWatchTest, ABusyProxyNeedNotAsk) {
   ScriptedLink& link = Ready();
-  watch_.Expect(Now());
+  watch_.SetCatalog(*routing::TableOf(1, {{1, 0, 1023}}), Now());
   for (int i = 0; i < 40; ++i) {
     Send("set a 1");
     Settle();
@@ -70,7 +81,7 @@ TEST_F(ShardWatchTest, ABusyProxyNeedNotAsk) {
 
 TEST_F(ShardWatchTest, IsNotReadyWhileNoGroupAnswers) {
   Ready();
-  watch_.Expect(Now());
+  watch_.SetCatalog(*routing::TableOf(1, {{1, 0, 1023}}), Now());
   lives_ = false;
   TurnFor(ShardWatch::kPatience - seconds(1));
   EXPECT_TRUE(ready()) << "a fail-over takes a while";
@@ -84,18 +95,55 @@ TEST_F(ShardWatchTest, IsNotReadyWhileNoGroupAnswers) {
 }
 
 TEST_F(ShardWatchTest, OneLiveGroupOfManyIsEnough) {
-  router_->SetCatalog(routing::TableOf(1, {{1, 0, 511}, {2, 512, 1023}}));
-  watch_.Expect(Now());
+  SetCatalog(routing::TableOf(1, {{1, 0, 511}, {2, 512, 1023}}));
   for (int i = 0; i < 60; ++i) {
     TurnFor(seconds(1));
     EXPECT_TRUE(ready()) << i;
   }
 }
 
+TEST_F(ShardWatchTest, IsCutOffWhileASilentGroupAnswersAnotherProxy) {
+  SetTwoGroups();
+  TurnFor(seconds(6));
+  watch_.NoteOtherReachedAll(Now());
+  TurnFor(seconds(1));
+  EXPECT_TRUE(watch_.cut_off());
+  EXPECT_THAT(std::string(watch_.Check(Now()).message()), HasSubstr("leader: 2c"));
+  watch_.NoteAnswers(std::vector<uint64_t>{2}, Now());
+  EXPECT_FALSE(watch_.cut_off());
+  EXPECT_TRUE(ready());
+}
+
+TEST_F(ShardWatchTest, IsNotCutOffIfTheOtherProxyLostTheGroupAMomentLater) {
+  SetTwoGroups();
+  watch_.NoteOtherReachedAll(Now() + seconds(3));
+  TurnFor(seconds(7));
+  EXPECT_FALSE(watch_.cut_off());
+  EXPECT_TRUE(ready());
+}
+
+TEST_F(ShardWatchTest, IsReadyAgainWithoutNewsOfAnotherProxy) {
+  SetTwoGroups();
+  TurnFor(seconds(6));
+  watch_.NoteOtherReachedAll(Now());
+  ASSERT_FALSE(ready());
+  TurnFor(seconds(11));
+  EXPECT_FALSE(watch_.cut_off());
+  EXPECT_TRUE(ready());
+}
+
+TEST_F(ShardWatchTest, LogsASilentLeaderOnceAlthoughCatalogsChange) {
+  for (int i = 0; i < 10; ++i) {
+    SetTwoGroups();
+    TurnFor(seconds(2));
+  }
+  EXPECT_THAT(log_.str(),
+              HasSubstr("group 2 has not answered this proxy for 5 s (last known leader: 2c)"));
+  EXPECT_EQ(std::ranges::count(log_.str(), '\n'), 1);
+}
+
 TEST_F(ShardWatchTest, StaysReadyDuringARescueWhileTheLiveGroupAnswers) {
-  router_->SetCatalog(
-      routing::WithAbandoned(2, 3, routing::TableOf(1, {{1, 0, 511}, {2, 512, 1023}})));
-  watch_.Expect(Now());
+  SetCatalog(routing::WithAbandoned(2, 3, routing::TableOf(1, {{1, 0, 511}, {2, 512, 1023}})));
   TurnFor(seconds(20));
   EXPECT_TRUE(ready());
   lives_ = false;
@@ -104,8 +152,7 @@ TEST_F(ShardWatchTest, StaysReadyDuringARescueWhileTheLiveGroupAnswers) {
 }
 
 TEST_F(ShardWatchTest, IsReadyWhileTheOnlyGroupIsBeingRescued) {
-  router_->SetCatalog(routing::WithAbandoned(2, 3, routing::TableOf(1, {{2, 0, 1023}})));
-  watch_.Expect(Now());
+  SetCatalog(routing::WithAbandoned(2, 3, routing::TableOf(1, {{2, 0, 1023}})));
   TurnFor(seconds(20));
   EXPECT_TRUE(ready());
 }
@@ -118,7 +165,7 @@ TEST_F(ShardWatchTest, NothingIsExpectedBeforeAnyGroupOwnsSlots) {
 
 TEST_F(ShardWatchTest, AStoppedProbeLeavesTheRouterIdle) {
   Ready();
-  watch_.Expect(Now());
+  watch_.SetCatalog(*routing::TableOf(1, {{1, 0, 1023}}), Now());
   lives_ = false;
   TurnFor(seconds(2));
   ASSERT_FALSE(router_->idle());

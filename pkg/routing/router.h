@@ -114,8 +114,8 @@ class Router final : private SessionListener {
   // happens, and must not call the router.
   bool backlogged() const { return live_.backlogged(); }
   void SetResume(absl::AnyInvocable<void()> resume) { live_.SetResume(std::move(resume)); }
-  // Whether a shard group has answered a command since the last call.
-  bool TakeAnswered() { return std::exchange(answered_, false); }
+  // The shard groups that have answered a command since the last call.
+  std::vector<uint64_t> TakeAnswered() { return std::exchange(answered_, {}); }
   // The commands with keys in several slots since the last call.
   CrossSlotTally TakeCrossSlots() { return std::exchange(slots_.tally(), {}); }
   // Nothing queued or in flight: for draining.
@@ -174,6 +174,7 @@ class Router final : private SessionListener {
   // The group has executed one step of the op.
   void OnUnfinished(OpPtr op, std::string_view cursor);
   void Expire(ShardOp& op);
+  void NoteAnswered(uint64_t gid);
 
   const RouterOptions options_;
   Random random_;
@@ -182,7 +183,7 @@ class Router final : private SessionListener {
   Fence fence_;
   CrossGroup* cross_group_ = nullptr;
   uint64_t turns_ = 0;
-  bool answered_ = false;  // see TakeAnswered
+  std::vector<uint64_t> answered_;  // see TakeAnswered
 
   Wakeups wakeups_;
   SlotRoutes routes_;

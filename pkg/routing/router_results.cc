@@ -1,4 +1,5 @@
 // Takes ops back from sessions and rounds, and answers them or sends them again.
+#include <algorithm>
 #include <utility>
 
 #include "pkg/routing/ops/timeouts.h"
@@ -35,8 +36,12 @@ ReplyDone BehindFence(Router::Fence& fence, uint64_t gid, ShardOp& op) {
 
 }  // namespace
 
+void Router::NoteAnswered(uint64_t gid) {
+  if (std::ranges::find(answered_, gid) == answered_.end()) answered_.push_back(gid);
+}
+
 void Router::OnResult(OpPtr op, const wire::Result& result) {
-  answered_ = true;
+  NoteAnswered(op->gid);
   const uint64_t gid = op->gid;
   if (op->is_probe() && result.code == wire::ResultCode::kMoved) {
     groups_.LearnOwner(op->slots.front(), {result.gid, result.epoch});
@@ -105,7 +110,7 @@ void Router::OnTried(OpPtr op, const wire::Result& result) {
 }
 
 void Router::OnFailed(OpPtr op, Reply reply) {
-  answered_ = true;
+  NoteAnswered(op->gid);
   op->tries() ? ReadAgain(std::move(op)) : live_.Finish(std::move(op), std::move(reply));
 }
 
@@ -226,7 +231,7 @@ void Router::Expire(ShardOp& op) {
 }
 
 void Router::EndRound(ShardOp& op, uint64_t home, const wire::Result& result) {
-  answered_ = true;
+  NoteAnswered(home);
   if (op.answered) return LeaveRound(op);
   if (op.script_id != 0 && op.setback == Setback::kMissedData) hints_.NoteMissed(op.script_id);
   OnReply(places_.Take(op), home, result);

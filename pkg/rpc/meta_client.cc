@@ -227,8 +227,9 @@ absl::StatusOr<metapb::ReportReply> MetaClient::Report(const metapb::ReportReque
   return Run<metapb::ReportRequest, metapb::ReportReply>(&Stub::Report, request, timeout);
 }
 
-absl::Status MetaClient::ReportProxy(const metapb::ReportProxyRequest& request, Timeout timeout) {
-  return Run(&Stub::ReportProxy, request, timeout).status();
+absl::StatusOr<metapb::ReportProxyReply> MetaClient::ReportProxy(
+    const metapb::ReportProxyRequest& request, Timeout timeout) {
+  return Run(&Stub::ReportProxy, request, timeout);
 }
 
 absl::StatusOr<rescuepb::SurveyReply> MetaClient::SurveyRescue(Timeout timeout) {

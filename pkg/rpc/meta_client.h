@@ -86,7 +86,8 @@ class MetaClient {
   // Any server may answer, and a follower may be behind.
   absl::StatusOr<metapb::QueryReply> Query(Timeout timeout);
   absl::StatusOr<metapb::ReportReply> Report(const metapb::ReportRequest& request, Timeout timeout);
-  absl::Status ReportProxy(const metapb::ReportProxyRequest& request, Timeout timeout);
+  absl::StatusOr<metapb::ReportProxyReply> ReportProxy(const metapb::ReportProxyRequest& request,
+                                                       Timeout timeout);
   // These two are described in proto/rescue.proto.
   absl::StatusOr<rescuepb::SurveyReply> SurveyRescue(Timeout timeout);
   absl::StatusOr<rescuepb::StepReply> StepRescue(const catalog::RescueStep& step, Timeout timeout);

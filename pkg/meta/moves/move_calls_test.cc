@@ -227,7 +227,7 @@ TEST_F(MoveCallsTest, CrossSlotCountsComeFromProxiesAndGroups) {
   metapb::ReportProxyRequest proxy;
   proxy.set_proxy("p1");
   proxy.add_counts()->set_command("mset");
-  ASSERT_EQ(meta().ReportProxy(proxy, kPatience), absl::OkStatus());
+  ASSERT_EQ(meta().ReportProxy(proxy, kPatience).status(), absl::OkStatus());
   metapb::ReportRequest report = ReportOf(1);
   report.set_undeclared_scripts(4);
   Send(report);
@@ -250,7 +250,7 @@ TEST_F(MoveCallsTest, CommandsThatNeedOneGroupOutliveTheirCountsUntilTheyAreForg
   const auto remembered = [&](int count) {
     metapb::ListCrossSlotReply reply;
     Eventually("the record", [&] {
-      EXPECT_EQ(meta().ReportProxy(proxy, kPatience), absl::OkStatus());
+      EXPECT_EQ(meta().ReportProxy(proxy, kPatience).status(), absl::OkStatus());
       reply = *meta().ListCrossSlot(kPatience);
       return reply.remembered_size() >= count;
     });

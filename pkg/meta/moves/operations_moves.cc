@@ -157,8 +157,10 @@ absl::Status Operations::ForgetCommands(const metapb::ForgetCommandsRequest& req
   return log_.Propose(command, deadline).status();
 }
 
-absl::Status Operations::ReportProxy(const metapb::ReportProxyRequest& request) {
+absl::Status Operations::ReportProxy(const metapb::ReportProxyRequest& request,
+                                     metapb::ReportProxyReply* reply) {
   KDB_RETURN_IF_ERROR(Admit(request.cluster_id()));
+  *reply = reports_.proxies.ReplyTo(request.proxy());
   return reports_.proxies.Record(request);
 }
 

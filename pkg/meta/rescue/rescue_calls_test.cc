@@ -48,10 +48,10 @@ TEST(RescueCallsTest, ASurveyTellsOlderProxiesFromNewOnes) {
   cluster.Bootstrap();
   metapb::ReportProxyRequest report;
   report.set_proxy("a");
-  ASSERT_EQ(cluster.client().ReportProxy(report, kPatience), absl::OkStatus());
+  ASSERT_EQ(cluster.client().ReportProxy(report, kPatience).status(), absl::OkStatus());
   report.set_proxy("b");
   report.set_catalog_version(0);
-  ASSERT_EQ(cluster.client().ReportProxy(report, kPatience), absl::OkStatus());
+  ASSERT_EQ(cluster.client().ReportProxy(report, kPatience).status(), absl::OkStatus());
   const rescuepb::SurveyReply reply = cluster.client().SurveyRescue(kPatience).value();
   ASSERT_EQ(reply.proxies_size(), 2);
   EXPECT_FALSE(reply.proxies(0).has_catalog_version());

@@ -38,12 +38,13 @@ class ScriptedCatalog final : public CatalogAdmin {
   void EditUsers(rpc::UsersEdit, UsersDone done) override {
     done(absl::UnavailableError("no meta"));
   }
-  void ReportProxy(metapb::ReportProxyRequest request, Done done) override {
+  void ReportProxy(metapb::ReportProxyRequest request, ReportDone done) override {
     reports.push_back(std::move(request));
-    done(status);
+    status.ok() ? done(report_reply) : done(status);
   }
 
   std::vector<metapb::ReportProxyRequest> reports;
+  metapb::ReportProxyReply report_reply;
   absl::StatusOr<metapb::QueryReply> reply = metapb::QueryReply();
   absl::StatusOr<metapb::ListWeightsReply> weights = metapb::ListWeightsReply();
   absl::Status status;

@@ -106,7 +106,10 @@ void Upgrade::ReportProxies() {
     // The next report follows soon, so the outcome does not matter.
     CallMeta(
         world_, proxy->endpoint(), world_.meta_seeds,
-        [report](auto& meta, SteadyTime) { return meta.ReportProxy(report); },
+        [report](auto& meta, SteadyTime) {
+          metapb::ReportProxyReply reply;
+          return meta.ReportProxy(report, &reply);
+        },
         [](const absl::Status&) {});
   }
 }
