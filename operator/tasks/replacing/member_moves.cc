@@ -1,4 +1,4 @@
-#include "operator/tasks/member_moves.h"
+#include "operator/tasks/replacing/member_moves.h"
 
 #include <fmt/format.h>
 
