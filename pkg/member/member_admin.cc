@@ -8,6 +8,7 @@
 #include "pkg/datadir/abandoned.h"
 #include "pkg/member/group_view.h"
 #include "pkg/member/member_plan.h"
+#include "pkg/raft/health.h"
 #include "pkg/rpc/channel.h"
 #include "pkg/rpc/refusals.h"
 #include "pkg/shard/feature_versions.h"
@@ -27,6 +28,12 @@ void FillIdentity(const datadir::Identity& identity, Reply* reply) {
   reply->set_member_id(self->id());
 }
 
+template <typename View>
+void FillSickness(const raft::Vitals& vitals, View* view) {
+  view->set_sickness(std::string(raft::NameOf(vitals.sickness)));
+  view->set_sickness_reason(raft::SicknessReason(vitals));
+}
+
 void FillRaft(const raft::RaftStatus& raft, shardpb::StatusReply* reply) {
   reply->set_leader(raft.leader);
   reply->set_term(raft.term);
@@ -40,6 +47,8 @@ void FillRaft(const raft::RaftStatus& raft, shardpb::StatusReply* reply) {
     member->set_match(progress.match);
     member->set_active(progress.recent_active);
     member->set_learner(progress.learner);
+    member->set_yielded(progress.vitals.yielded_ms != 0);
+    FillSickness(progress.vitals, member);
   }
 }
 
@@ -99,6 +108,7 @@ memberpb::MemberView ToView(const catalog::Member& member, const MemberKeeper::L
     view.set_suspect(progress.suspect);
     view.set_cordoned(progress.cordoned);
     view.set_disk_full(progress.disk_full);
+    FillSickness(progress.vitals, &view);
   }
   auto waits_for = list.waits_for.find(member.id());
   if (waits_for != list.waits_for.end()) view.set_waits_for(waits_for->second);
@@ -176,6 +186,7 @@ grpc::ServerUnaryReactor* MemberAdmin::Status(grpc::CallbackServerContext* conte
     FillTrouble(member->replica(), reply);
     FillRaft(member->replica().RaftStatus(), reply);
     reply->set_known_apply_level(member->known_apply_level());  // tests may lower it
+    for (const auto& [id, host] : member->SecondRuns()) (*reply->mutable_second_runs())[id] = host;
     FillStatus(*member, reply);
   }
   if (directory_.abandoned()) FillAbandoned(directory_, reply);

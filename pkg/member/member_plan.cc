@@ -156,7 +156,8 @@ Plan AddLearner(const Situation& now, const std::string& address, const Newcomer
 bool IsWell(const raft::RaftStatus& status, NodeId id) {
   if (id == status.id) return true;
   const raft::ProgressStatus* p = FindProgress(status, id);
-  return p != nullptr && p->recent_active && !p->suspect && !p->stuck;
+  return p != nullptr && p->recent_active && !p->suspect && !p->stuck &&
+         p->vitals.sickness != raft::Sickness::kStuck;
 }
 
 // Writes that need this member are neither held up nor refused.

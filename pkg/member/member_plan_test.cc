@@ -292,6 +292,13 @@ TEST_F(MemberPlanTest, AMemberThatMakesNoProgressDoesNotCount) {
   EXPECT_EQ(Remove(3), "remove 3");
 }
 
+TEST_F(MemberPlanTest, ASlowMemberCountsButAStuckOneDoesNot) {
+  Of(3).vitals.sickness = raft::Sickness::kSlow;
+  EXPECT_EQ(Remove(2), "remove 2");
+  Of(3).vitals.sickness = raft::Sickness::kStuck;
+  EXPECT_TRUE(Remove(2).ends_with("replace or restart member 3 first"));
+}
+
 // Every commit would need member 3.
 TEST_F(MemberPlanTest, RefusesARemovalThatLeavesWritesToOneThatDoesNotKeepUp) {
   now_.status.last_index = 10'000;

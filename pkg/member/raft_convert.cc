@@ -2,9 +2,34 @@
 
 #include <fmt/format.h>
 
+#include <optional>
 #include <utility>
 
 namespace kdb::member {
+namespace {
+
+void VitalsToProto(const raft::Vitals& vitals, raftpb::Vitals* out) {
+  out->set_applied(vitals.applied);
+  out->set_delay_ms(vitals.delay.ms);
+  out->set_cause(vitals.delay.cause);
+  out->set_yielded_ms(vitals.yielded_ms);
+  out->set_sickness(static_cast<uint32_t>(vitals.sickness));
+}
+
+// A newer release may know more states. Its report then counts as missing.
+std::optional<raft::Vitals> VitalsFromProto(const raftpb::Vitals& in) {
+  if (in.cause() > raft::Delay::kCpu ||
+      in.sickness() > static_cast<uint32_t>(raft::Sickness::kCutOff)) {
+    return std::nullopt;
+  }
+  return raft::Vitals{.applied = in.applied(),
+                      .delay = {in.delay_ms(), static_cast<raft::Delay::Cause>(in.cause())},
+                      .yielded_ms = in.yielded_ms(),
+                      .sickness = static_cast<raft::Sickness>(in.sickness())};
+}
+
+}  // namespace
+
 void ToProto(const raft::Message& m, raftpb::Message* out) {
   out->set_type(static_cast<uint32_t>(m.type));
   out->set_from(m.from);
@@ -26,6 +51,7 @@ void ToProto(const raft::Message& m, raftpb::Message* out) {
   out->set_disk_full(m.disk_full);
   out->set_hash_index(m.state_hash.index);
   out->set_hash_digest(m.state_hash.digest);
+  if (m.vitals) VitalsToProto(*m.vitals, out->mutable_vitals());
   if (m.digest.run != 0) {
     raftpb::MemberDigest* digest = out->mutable_digest();
     digest->set_run(m.digest.run);
@@ -81,6 +107,7 @@ absl::StatusOr<raft::Message> FromProto(raftpb::Message* in) {
                          .type = static_cast<raft::EntryType>(entry.type()),
                          .data = Payload(std::move(*entry.mutable_data()))});
   }
+  if (in->has_vitals()) m.vitals = VitalsFromProto(in->vitals());
   if (in->has_digest()) {
     const raftpb::MemberDigest& digest = in->digest();
     m.digest = {.run = digest.run(),

@@ -5,6 +5,7 @@
 #include "pkg/base/check.h"
 #include "pkg/base/status.h"
 #include "pkg/datadir/abandoned.h"
+#include "pkg/raft/health.h"
 
 namespace kdb::member {
 
@@ -77,6 +78,13 @@ void Replica::OnDisk(const raftnode::DiskStatus& disk) {
                       (is_meta_ ? raftnode::DiskLevel::kWarn : raftnode::DiskLevel::kRoom));
   // A full disk drops checkpoints. A fenced member needs no room, and a rescue may be reading one.
   if (!fenced_) env_.on_disk(disk.level);
+}
+
+void Replica::OnSickness(const raft::Vitals& vitals) {
+  if (vitals.sickness == raft::Sickness::kNone)
+    return env_.logger->info("this member is healthy again");
+  env_.logger->warn("this member is {}: {}", raft::NameOf(vitals.sickness),
+                    raft::SicknessReason(vitals));
 }
 
 void Replica::OnLossAccepted(const std::string& loss) {

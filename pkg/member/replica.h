@@ -111,6 +111,7 @@ class Replica : protected raftnode::Observer {
     group_.SetDegraded(why, disk_full);
   }
   void OnCordon(bool cordoned) final { group_.LogCordon(cordoned); }
+  void OnSickness(const raft::Vitals& vitals) final;
   void OnPeerHash(raft::NodeId peer, const raft::StateHash& hash) final {
     if (leads()) hash_check_.OnPeerHash(peer, hash);
   }

@@ -1,8 +1,10 @@
 #include "pkg/raft/core.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "pkg/base/check.h"
+#include "pkg/base/mutant.h"
 
 namespace kdb::raft {
 namespace {
@@ -10,6 +12,9 @@ namespace {
 // No group holds so many elections while a member is away. A node that believed in any term would
 // have none left to campaign in, and no other node either.
 constexpr Term kMostTermsMissed = Term{1} << 32;
+// After this many terms without a leader, each further term doubles the election timeout.
+constexpr int kQuickTerms = 2;
+constexpr int kMostTimeoutDoublings = 3;
 
 }  // namespace
 
@@ -19,6 +24,7 @@ Core::Core(const Config& config, const Initial& initial, LogView& log, Random ra
       term_(initial.hard_state.term),
       vote_(initial.hard_state.vote),
       promises_(initial.promised_until),
+      health_(config.health_unit),
       log_(log, initial.applied, initial.hard_state.commit, config_),
       tracker_(config_, initial.conf),
       taken_(initial.hard_state) {
@@ -36,6 +42,7 @@ void Core::ResetElectionTimer() {
 
 void Core::Tick() {
   ++now_;
+  TickHealth();
   if (role_ == Role::kLeader) {
     TickLeader();
   } else {
@@ -43,16 +50,45 @@ void Core::Tick() {
   }
 }
 
+void Core::TickHealth() {
+  Health::Facts facts{
+      .delay = delay_,
+      .stalled = stalled_,
+      .leads = role_ == Role::kLeader,
+      .applied = log_.applied(),
+      .could_apply = !disk_full_ && log_.applied() < std::min(log_.commit(), log_.persisted()),
+      .best = best_peer_};
+  if (facts.leads) {
+    for (Progress& p : tracker_.members()) {
+      if (now_ - p.vitals_at > 2 * static_cast<uint64_t>(config_.election_ticks)) p.vitals.reset();
+    }
+    const auto could_store = [this](const Progress& p) {
+      return p.vitals && health_.IsQuick(*p.vitals) && !p.disk_full &&
+             p.state() != ProgressState::kSnapshot;
+    };
+    facts.best = BestBeside(config_.id);
+    facts.replicated = tracker_.CommittedIndex();
+    facts.could_commit =
+        log_.commit() < log_.last() && tracker_.QuorumWithout(config_.id, could_store);
+    facts.has_committed = log_.commit() > term_start_;
+  }
+  health_.Tick(time_, facts);
+}
+
 void Core::TickFollower() {
+  // Nobody can answer a vote that has not left yet.
+  const bool votes = leader_ == kNoNode && vote_ != kNoNode && !VoteIsDurable();
+  if (votes && !KDB_MUTANT(vote_sync_is_timed)) return;
   if (++elapsed_ < timeout_ || PromiseForbidsCampaign()) return;
   // Whoever led is gone, also for those who do not campaign.
   leader_ = kNoNode;
   ResetElectionTimer();
-  if (ShallNotLead() && ++passed_over_ <= kCordonPatience) return;
+  if (CampaignsLate() && ++passed_over_ <= kCordonPatience) return;
   StartPreVote();
 }
 
 void Core::TickLeader() {
+  if (MaybeStepDown()) return;
   if (++elapsed_ >= config_.election_ticks) {
     elapsed_ = 0;
     if (!tracker_.TakeQuorumActive(config_.id)) {  // 6.2
@@ -91,15 +127,20 @@ void Core::BecomeFollower(Term term, NodeId leader) {
     FailReads();
     log_.ReleaseApply();
   }
+  ResetElectionTimer();
   if (term_ != term) {
     term_ = term;
     vote_ = kNoNode;
+    // Only a term's first timeout grows, because only that one waits for the voters' disks.
+    leaderless_terms_ = std::min(leaderless_terms_ + 1, kQuickTerms + kMostTimeoutDoublings);
+    if (!KDB_MUTANT(election_timeout_is_fixed))
+      timeout_ <<= std::max(leaderless_terms_ - kQuickTerms, 0);
   }
   role_ = Role::kFollower;
   leader_ = leader;
   transferee_ = kNoNode;
   tracker_.ResetVotes();
-  ResetElectionTimer();
+  best_peer_ = kNoPeer;
 }
 
 void Core::Step(Message m) {
@@ -197,6 +238,7 @@ RaftStatus Core::Status() const {
   s.leader_commit = leader_commit_;
   s.caught_up = s.applied >= caught_up_at_;
   s.cordoned = cordoned_;
+  s.vitals = health_.vitals();
   s.conf = tracker_.conf();
   if (role_ == Role::kLeader) {
     s.term_start = term_start_;
@@ -208,6 +250,7 @@ RaftStatus Core::Status() const {
       status.may_lead = self || TransferRefusal(p).empty();
       if (self) status.cordoned = cordoned_;
       if (self) status.disk_full = disk_full_;
+      if (self) status.vitals = s.vitals;
     }
   }
   return s;

@@ -4,6 +4,7 @@
 // reads.cc, lease.cc, membership.cc, ready.cc.
 #pragma once
 
+#include "pkg/raft/health.h"
 #include "pkg/raft/lease.h"
 #include "pkg/raft/log.h"
 #include "pkg/raft/outbox.h"
@@ -20,6 +21,7 @@ class Core {
   // core.cc
   void Tick();
   void SetTime(Micros now) { time_ = now; }
+  void SetDelay(Delay delay) { delay_ = delay; }
   void Step(Message m);
   RaftStatus Status() const;
   NodeId leader() const { return leader_; }
@@ -66,6 +68,7 @@ class Core {
   void Dispatch(Message m);
   void BecomeFollower(Term term, NodeId leader);
   void ResetElectionTimer();
+  void TickHealth();
   void TickFollower();
   void TickLeader();
   Message To(NodeId to, MessageType type) const;
@@ -73,6 +76,8 @@ class Core {
   // election.cc
   bool CanCampaign() const;
   bool ShallNotLead() const;
+  bool CampaignsLate() const;
+  bool VoteIsDurable() const;
   bool HearsLeader() const;
   void StartPreVote();
   // `transfer`: the kTransferTo that forces the election, or null.
@@ -96,8 +101,8 @@ class Core {
   void SendSnapshot(Progress& to);
   void RepeatSnapshots();
   void AllowRetries();
-  void SendHeartbeats(bool learners_too);
-  void SendHeartbeat(const Progress& to);
+  void SendHeartbeats(bool of_tick);
+  void SendHeartbeat(const Progress& to, bool of_tick = false);
   void HandleAppendReply(const Message& m, Progress& from);
   void HandleHeartbeatReply(const Message& m, Progress& from);
 
@@ -107,9 +112,15 @@ class Core {
   std::string_view TransferRefusal(const Progress& to) const;
   // nullptr: nobody could take over at once.
   const Progress* Successor() const;
+  const Progress* SuccessorAmong(absl::FunctionRef<bool(const Progress&)> test) const;
+  // The best figures of this leader and its possible successors, leaving out `member`.
+  Vitals BestBeside(NodeId member) const;
+  // True: this leader was stalled or cut off, and follows now.
+  bool MaybeStepDown();
   void BeginTransfer(const Progress& to);
   void HandOverSoon();
   void MaybeHandOver();
+  const Progress* PlannedSuccessor() const;
   void MaybeFinishTransfer(const Progress& from);
   void TickTransfer();
 
@@ -172,12 +183,18 @@ class Core {
   // In ticks. elapsed_: since the last word of a leader, or a leader's since its last CheckQuorum.
   uint64_t now_ = 0;
   int elapsed_ = 0;
-  int timeout_ = 0;            // random in [election_ticks, 2 * election_ticks)
+  int timeout_ = 0;            // random in [election_ticks, 2 * election_ticks), or a multiple
   int passed_over_ = 0;        // timeouts without a leader that one who shall not lead let pass
+  int leaderless_terms_ = 0;   // in a row
   uint64_t hand_over_at_ = 0;  // not before
 
   Micros time_ = 0;  // as of the last SetTime
   Promises promises_;
+
+  Health health_;
+  Delay delay_;
+  Vitals best_peer_ = kNoPeer;  // as the leader last told
+  Term stepped_down_in_ = 0;    // the last term in which MaybeStepDown did
 
   RaftLog log_;
   Tracker tracker_;
@@ -202,7 +219,8 @@ class Core {
   // Of the next Ready.
   uint64_t seq_ = 0;       // of the last one taken
   uint64_t vote_seq_ = 0;  // of the last one that changed term or vote
-  HardState taken_;        // hard state as of the last one
+  uint64_t persisted_seq_ = 0;
+  HardState taken_;  // hard state as of the last one
   std::vector<ReadState> read_states_;
   std::vector<uint64_t> failed_reads_;
   std::optional<SnapshotMeta> snapshot_;

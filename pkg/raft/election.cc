@@ -8,18 +8,35 @@
 #include "pkg/raft/core.h"
 
 namespace kdb::raft {
+namespace {
+
+constexpr int kSlowVoterTimeouts = 16;
+
+}  // namespace
 
 // Also one that was removed, and a learner that others know to be promoted: it may have entries
 // that the others lack, and cannot elect without (4.2.2). A configuration change that is committed
 // and not in force could make this node count the wrong quorum.
 bool Core::CanCampaign() const {
   const ConfState& conf = tracker_.conf();
-  return role_ != Role::kLeader && !stalled_ && !conf.voters.empty() &&
+  return role_ != Role::kLeader && !conf.voters.empty() &&
          (!IsLearner(conf, config_.id) || promoted_) && !log_.MayHaveConfChange(log_.commit());
 }
 
 // While another can. A member that is being removed is one of the others for a moment only.
 bool Core::ShallNotLead() const { return cordoned_ || !StaysVoter(tracker_.conf(), config_.id); }
+
+// A leader that stepped down would win again with its longer log, until another has appended.
+bool Core::CampaignsLate() const {
+  const Sickness sickness = health_.vitals().sickness;
+  const bool stepped_down = stepped_down_in_ != 0 && log_.last_term() == stepped_down_in_;
+  const bool sick = stepped_down || (sickness != Sickness::kNone && sickness != Sickness::kCutOff);
+  return ShallNotLead() || (sick && !KDB_MUTANT(sick_member_campaigns_early));
+}
+
+bool Core::VoteIsDurable() const {
+  return taken_.term == term_ && taken_.vote == vote_ && persisted_seq_ >= vote_seq_;
+}
 
 // For a leader, CheckQuorum ends this.
 bool Core::HearsLeader() const {
@@ -30,7 +47,7 @@ void Core::Campaign() { StartPreVote(); }
 
 void Core::SetStalled(bool stalled) {
   stalled_ = stalled;
-  if (stalled_ && role_ != Role::kFollower) BecomeFollower(term_, kNoNode);
+  if (role_ == Role::kLeader) MaybeStepDown();
 }
 
 void Core::SetCordoned(bool cordoned) {
@@ -102,7 +119,7 @@ void Core::HandleVoteRequest(const Message& m) {
   reply.reject = !grant;
   if (grant && pre) reply.term = m.term;
   // The leader is gone, and the asker lacks entries: this node need not wait for its own timeout.
-  if (pre && m.term > term_ && !grant && role_ == Role::kFollower && !ShallNotLead()) {
+  if (pre && m.term > term_ && !grant && role_ == Role::kFollower && !CampaignsLate()) {
     timeout_ = std::min(timeout_, elapsed_ + 1);
   }
   if (grant && !pre) {
@@ -128,7 +145,12 @@ void Core::HandleVoteReply(const Message& m) {
 void Core::HandleTransferTo(const Message& m) {
   if (leader_ != kNoNode && leader_ != m.from) return;
   if (promises_.BindInTransfer(time_, m.term, m.lease_stamp)) return;
-  if (CanCampaign()) StartElection(&m);
+  if (!CanCampaign() || stalled_) return;
+  StartElection(&m);
+  // The election may need the vote of the slow disk that the leader yields for.
+  const bool slow_voter =
+      m.vitals && m.vitals->sickness != Sickness::kNone && m.vitals->delay.cause == Delay::kSync;
+  if (slow_voter) timeout_ = kSlowVoterTimeouts * config_.election_ticks;
 }
 
 }  // namespace kdb::raft

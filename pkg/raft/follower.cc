@@ -25,7 +25,7 @@ bool WellFormed(const Message& m) {
 bool Core::FollowSender(const Message& m) {
   if (role_ == Role::kLeader) return false;
   if (role_ != Role::kFollower || leader_ != m.from) BecomeFollower(term_, m.from);
-  elapsed_ = passed_over_ = 0;
+  elapsed_ = passed_over_ = leaderless_terms_ = 0;
   return true;
 }
 
@@ -96,7 +96,11 @@ void Core::HandleHeartbeat(const Message& m) {
   reply.context = m.context;
   reply.hint_index = m.hint_index;
   reply.index = log_.last();
-  reply.reject = !CanCampaign() || promises_.MayBeUnknown(time_);
+  reply.reject = !CanCampaign() || stalled_ || promises_.MayBeUnknown(time_);
+  if (m.vitals) {
+    best_peer_ = *m.vitals;
+    reply.vitals = health_.vitals();
+  }
   MakePromise(m, reply);
   outbox_.Send(std::move(reply));
 }

@@ -13,7 +13,7 @@ namespace kdb::raft {
 void Core::BecomeLeader() {
   role_ = Role::kLeader;
   leader_ = config_.id;
-  elapsed_ = passed_over_ = 0;
+  elapsed_ = passed_over_ = leaderless_terms_ = 0;
   transferee_ = kNoNode;
   settled_ = false;
   marked_last_ = overdue_last_ = 0;
@@ -134,13 +134,14 @@ void Core::AllowRetries() {
   }
 }
 
-void Core::SendHeartbeats(bool learners_too) {
+// Read rounds send thousands a second, so those leave out learners and vitals.
+void Core::SendHeartbeats(bool of_tick) {
   for (const Progress& p : tracker_.members()) {
-    if (p.id() != config_.id && (!p.learner || learners_too)) SendHeartbeat(p);
+    if (p.id() != config_.id && (!p.learner || of_tick)) SendHeartbeat(p, of_tick);
   }
 }
 
-void Core::SendHeartbeat(const Progress& to) {
+void Core::SendHeartbeat(const Progress& to, bool of_tick) {
   Message m = To(to.id(), MessageType::kHeartbeat);
   // Not beyond what it is known to have: its log may differ behind that.
   m.commit = std::min(to.match(), log_.commit());
@@ -149,6 +150,7 @@ void Core::SendHeartbeat(const Progress& to) {
   m.reject = log_.applied() < term_start_;
   m.context = reads_.round();
   m.conf_known = ConfIsKnown();
+  if (of_tick) m.vitals = BestBeside(to.id());
   AskForPromise(m);
   outbox_.Send(std::move(m));
 }
@@ -172,6 +174,10 @@ void Core::HandleAppendReply(const Message& m, Progress& from) {
 void Core::HandleHeartbeatReply(const Message& m, Progress& from) {
   if (m.index < m.hint_index) from.Suspect(m.index);
   from.unfit = m.reject;
+  if (m.vitals) {
+    from.vitals = m.vitals;
+    from.vitals_at = now_;
+  }
   from.HeartbeatAcked(m.context);
   CountPromise(m, from);
   ConfirmReads();

@@ -150,6 +150,7 @@ ProgressStatus Progress::Status() const {
   s.cordoned = cordoned;
   s.disk_full = disk_full;
   s.stuck = stuck();
+  s.vitals = vitals.value_or(Vitals{});
   return s;
 }
 

@@ -29,13 +29,15 @@ class Progress {
   bool recent_active = false;  // heard of since the last CheckQuorum
   bool active_before = false;  // and in the period before it
   bool learner = false;
-  bool unfit = false;         // it could not campaign now, it says
-  bool cordoned = false;      // it says so, too
-  bool disk_full = false;     // and this
-  bool unreachable = false;   // its transport failed, and it was not heard of since
-  bool deferred = false;      // new entries wait: the commit does not need it (Asked::kQuorum)
-  uint64_t ack_order = 0;     // of members with the same match, the lowest had it first
-  Micros promised_until = 0;  // on the leader's clock: it gives no vote before (lease.h)
+  bool unfit = false;            // it could not campaign now, it says
+  bool cordoned = false;         // it says so, too
+  bool disk_full = false;        // and this
+  bool unreachable = false;      // its transport failed, and it was not heard of since
+  bool deferred = false;         // new entries wait: the commit does not need it (Asked::kQuorum)
+  uint64_t ack_order = 0;        // of members with the same match, the lowest had it first
+  Micros promised_until = 0;     // on the leader's clock: it gives no vote before (lease.h)
+  std::optional<Vitals> vitals;  // its report, while that is recent
+  uint64_t vitals_at = 0;        // the tick of that report
 
   // An append is due: entries or a probe. A commit index alone is none: it goes with the next
   // append or heartbeat. Sent at once it would cost every lone write two messages and a wake-up of

@@ -69,6 +69,8 @@ void Raft::Campaign() {
   Verify();
 }
 
+void Raft::SetDelay(Delay delay) { core_->SetDelay(delay); }
+
 void Raft::SetStalled(bool stalled) {
   core_->SetStalled(stalled);
   Verify();

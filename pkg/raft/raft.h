@@ -66,6 +66,7 @@ struct Config {
   // Leases (lease.h): how long this node withholds its vote after a heartbeat, in microseconds.
   // 0: it makes no promises, and as leader it asks for none.
   uint32_t lease_promise = 0;
+  Micros health_unit = 1'000'000;  // scales the thresholds of health.h
 };
 
 // Election timeouts without a leader that a cordoned node leaves to the others: time for them to
@@ -125,6 +126,7 @@ struct ProgressStatus {
   bool may_lead = false;  // it leads, or a transfer to it would not be refused
   bool disk_full = false;
   bool stuck = false;  // see kStuckAfterTimeouts; never while it fetches a snapshot
+  Vitals vitals = {};  // empty without a recent report
 };
 
 struct RaftStatus {
@@ -141,6 +143,7 @@ struct RaftStatus {
   // Since its start, it has found a leader that serves and applied what was committed by then.
   bool caught_up = false;
   bool cordoned = false;
+  Vitals vitals = {};
   ConfState conf;
   // Leaders only.
   Index term_start = 0;  // committed: it knows all that was committed before it led
@@ -163,8 +166,8 @@ class Raft {
   ~Raft();
 
   void Tick();
-  // Only leases use the time; it never goes back. Before Step and ReadIndex, give a time that was
-  // read after the message or the read arrived. Elsewhere an old time is safe.
+  // Leases and health use the time; it never goes back. Before Step and ReadIndex, give a time that
+  // was read after the message or the read arrived. Elsewhere an old time is safe.
   void SetTime(Micros now);
   // Any message from a peer, in any order, any number of times. Messages from unknown senders are
   // tolerated.
@@ -202,7 +205,10 @@ class Raft {
   // Campaigns at once, with PreVote. No-op for leaders, during a promise, and for learners that
   // nobody asked for a vote.
   void Campaign();
-  // A driver whose disk stalls: a leader steps down; no campaign while `stalled` (design 3).
+  // Gives the figure that the next ticks compare with those of the peers (health.h).
+  void SetDelay(Delay delay);
+  // A sync is overdue. A leader steps down if its followers can do better, or if its disk is full.
+  // A follower campaigns late, and takes no transfer.
   void SetStalled(bool stalled);
   // This node shall not lead while another can: as leader it hands over to the best successor (not
   // for a full disk, if its own has room), as follower it lets kCordonPatience election timeouts

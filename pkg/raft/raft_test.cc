@@ -74,16 +74,15 @@ TEST_F(SingleNodeTest, UncommittedProposalsAreBounded) {
   EXPECT_EQ(raft_->Propose({}).status().code(), absl::StatusCode::kInvalidArgument);
 }
 
-TEST_F(SingleNodeTest, StalledNodeDoesNotLead) {
-  raft_->Campaign();
-  raft_->Persisted(Take().seq);
+TEST_F(SingleNodeTest, StalledNodeLeadsUnlessItsDiskIsFull) {
   raft_->SetStalled(true);
-  EXPECT_EQ(raft_->role(), Role::kFollower);
+  for (int i = 0; i < 60; ++i) raft_->Tick();
+  raft_->Persisted(Take().seq);
   for (int i = 0; i < 100; ++i) raft_->Tick();
+  EXPECT_EQ(raft_->role(), Role::kLeader);
+  raft_->SetDiskFull(true);
+  raft_->Tick();
   EXPECT_EQ(raft_->role(), Role::kFollower);
-  raft_->SetStalled(false);
-  for (int i = 0; i < 20; ++i) raft_->Tick();
-  EXPECT_EQ(raft_->role(), Role::kCandidate);
 }
 
 // Any entry from before the start may be a change of members, and nobody campaigns before that is

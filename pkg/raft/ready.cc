@@ -1,4 +1,5 @@
 // What goes out and comes back: Readies and the notices of persistence and apply.
+#include <algorithm>
 #include <utility>
 
 #include "pkg/base/check.h"
@@ -38,8 +39,8 @@ Ready Core::TakeReady() {
 
 void Core::Persisted(uint64_t seq) {
   KDB_CHECK(seq <= seq_, "Persisted({}), but only {} were taken", seq, seq_);
-  bool vote_durable = taken_.term == term_ && taken_.vote == vote_ && seq >= vote_seq_;
-  if (role_ == Role::kCandidate && vote_durable) CountSelfVote();
+  persisted_seq_ = std::max(persisted_seq_, seq);
+  if (role_ == Role::kCandidate && VoteIsDurable()) CountSelfVote();
   if (!log_.Persisted(seq) || role_ != Role::kLeader) return;
   // The leader's own vote for its entries counts now (10.2.1).
   if (Progress* self = tracker_.Find(config_.id)) self->SetSelf(log_.persisted(), log_.last());

@@ -101,6 +101,14 @@ std::vector<NodeId> Tracker::QuickestQuorumWith(NodeId self) const {
   return FirstQuorum(self, std::move(voters));
 }
 
+bool Tracker::QuorumWithout(NodeId self, absl::FunctionRef<bool(const Progress&)> test) const {
+  const VoteResult result = QuorumVote(conf_, [&](NodeId id) {
+    const Progress& p = *Find(id);
+    return std::optional<bool>(id != self && p.heard_lately() && !p.suspect() && test(p));
+  });
+  return result == VoteResult::kWon;
+}
+
 bool Tracker::TakeQuorumActive(NodeId self) {
   VoteResult active = QuorumVote(conf_, [this, self](NodeId id) {
     return std::optional<bool>(id == self || Find(id)->recent_active);

@@ -39,6 +39,9 @@ class Tracker {
   std::vector<NodeId> QuorumWith(NodeId self, uint64_t round) const;
   // The same of the followers that were first to acknowledge the newest entries.
   std::vector<NodeId> QuickestQuorumWith(NodeId self) const;
+  // Whether the followers that answer, have lost nothing and pass `test` are a quorum by
+  // themselves.
+  bool QuorumWithout(NodeId self, absl::FunctionRef<bool(const Progress&)> test) const;
   // A quorum was heard of since the last call; starts the next period.
   bool TakeQuorumActive(NodeId self);
 

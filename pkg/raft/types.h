@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -116,6 +117,26 @@ struct MemberDigest {
   friend bool operator==(const MemberDigest&, const MemberDigest&) = default;
 };
 
+// The longest recent wait of a member for its own machine.
+struct Delay {
+  enum Cause : uint8_t { kSync, kRead, kCpu };
+  uint32_t ms = 0;
+  Cause cause = kSync;
+  friend bool operator==(const Delay&, const Delay&) = default;
+};
+
+enum class Sickness : uint8_t { kNone, kSlow, kStuck, kStalled, kCutOff };
+
+// A member's report on itself (health.h).
+struct Vitals {
+  Index applied = 0;  // 0 while the state machine stands still before committed entries
+  Delay delay = {};
+  // Not 0: the member has recently yielded its leadership, and expects this delay as a leader.
+  uint32_t yielded_ms = 0;
+  Sickness sickness = Sickness::kNone;
+  friend bool operator==(const Vitals&, const Vitals&) = default;
+};
+
 struct Message {
   MessageType type = MessageType::kHeartbeat;
   NodeId from = kNoNode;
@@ -141,6 +162,9 @@ struct Message {
   bool disk_full = false;
   StateHash state_hash = {};
   MemberDigest digest = {};  // only in kHeartbeatReply, filled in by the driver
+  // The kHeartbeat of a tick has the best figures of the other members. Its reply and kTransferTo
+  // have the sender's own. Releases before 0.9.0 send none.
+  std::optional<Vitals> vitals = {};
   std::vector<Entry> entries;
   SnapshotMeta snapshot;
 };

@@ -15,12 +15,22 @@
 namespace kdb::raftnode {
 namespace {
 
+// A peer's wall clock that waited longer would make the replicated clock seem ahead.
+constexpr std::chrono::milliseconds kOldestClockSample{500};
+
+// A low fsync-stall must not turn noise into sickness, and reports arrive only once a tick.
+Clock::Duration HealthUnit(const Options& options) {
+  return std::max<Clock::Duration>(
+      {options.fsync_stall, std::chrono::seconds(1), 2 * options.election_timeout()});
+}
+
 raft::Config CoreConfig(const Options& options, raft::NodeId id) {
   raft::Config config;
   config.id = id;
   config.max_applying_bytes = kMaxApplyQueueBytes;
   config.election_ticks = options.election_ticks;
   config.lease_promise = LeasePromise(options);
+  config.health_unit = HealthUnit(options) / std::chrono::microseconds(1);
   return config;
 }
 
@@ -68,6 +78,7 @@ Driver::Driver(const Parts& parts, std::unique_ptr<wal::Wal> log, const wal::Rec
       reads_(clock_, metrics_),
       transfers_(3 * options_.election_timeout()),
       progress_(options_.tick, options_.election_ticks),
+      delays_(HealthUnit(options_)),
       noted_applied_(start.initial.applied),
       feed_({raft_, applier_, proposals_, maintenance_, clock_, metrics_, observer_},
             start.initial.applied, start.membership),
@@ -93,6 +104,7 @@ Driver::~Driver() {
   FailPending(aborted, unavailable);
   applier_.FailAll();
   metrics_.is_leader.Set(0);  // the process may stay, without a member
+  metrics_.ShowSickness(raft::Sickness::kNone);
 }
 
 void Driver::Start() {
@@ -281,11 +293,14 @@ void Driver::Refuse(Inbox inbox, const absl::Status& why) {
 }
 
 void Driver::Step(std::vector<raft::Message> messages) {
-  if (!TakesPart()) return;
-  if (!messages.empty()) raft_.SetTime(LeaseTime(clock_));
+  if (!TakesPart() || messages.empty()) return;
+  raft_.SetTime(LeaseTime(clock_));
+  const Clock::Duration now = clock_.Monotonic();
+  const bool fresh = (now >= backlog_until_ && now - next_tick_ <= kOldestClockSample) ||
+                     KDB_MUTANT(late_clock_sample_counts);
   bool disk_full = troubles_.contains(Trouble::kLogDiskFull);
   for (raft::Message& m : messages) {
-    if (m.wall_ms != 0) observer_.OnPeerClock(m.from, m.wall_ms);
+    if (m.wall_ms != 0 && fresh) observer_.OnPeerClock(m.from, m.wall_ms);
     if (m.state_hash.index != 0) observer_.OnPeerHash(m.from, m.state_hash);
     if (m.digest.run != 0) observer_.OnPeerDigest(m.from, m.digest);
     // It cannot be written, and what waits to be written must stay bounded. The leader sends it
@@ -399,6 +414,7 @@ void Driver::Tick() {
                                       : std::max(options_.tick - late, Clock::Duration(0));
   next_tick_ = now + delay;
   raft_role_.PostAfter(delay, [this] { Tick(); });
+  if (late > kOldestClockSample) backlog_until_ = now + options_.tick;
   if (stood_still) {
     metrics_.late_ticks.Increment();
     writer_.ForgiveDelay(late);
@@ -409,6 +425,7 @@ void Driver::Tick() {
   NoteApplied();
   if (TakesPart()) {
     raft_.SetTime(LeaseTime(clock_));
+    MeasureDelay(now, late);
     raft_.Tick();
     Found();
   }
@@ -442,6 +459,14 @@ void Driver::Found() {
   } else {
     raft_.Campaign();
   }
+}
+
+void Driver::MeasureDelay(Clock::Duration now, Clock::Duration late) {
+  raft_.SetDelay(delays_.Tick(
+      now, {.finished_sync = writer_.TakeLongestSync(),
+            .unfinished_sync = now - writer_.WaitingSince().value_or(now) - writer_.WriteTime(),
+            .read = options_.oldest_read ? options_.oldest_read() : Clock::Duration(0),
+            .tick = late}));
 }
 
 void Driver::CheckStall(Clock::Duration now) {
@@ -498,19 +523,10 @@ void Driver::FailPending(const absl::Status& proposals, const absl::Status& othe
 void Driver::Publish() {
   raft::RaftStatus status = raft_.Status();
   maintenance_.Follow(status.progress, clock_.Monotonic());
-  metrics_.is_leader.Set(status.role == raft::Role::kLeader ? 1 : 0);
-  metrics_.cordoned.Set(status.cordoned ? 1 : 0);
-  metrics_.term.Set(static_cast<double>(status.term));
-  metrics_.commit_index.Set(static_cast<double>(status.commit));
-  metrics_.applied_index.Set(static_cast<double>(status.applied));
-  metrics_.last_index.Set(static_cast<double>(status.last_index));
-  auto peers_that = [&](auto property) {
-    return static_cast<double>(
-        std::count_if(status.progress.begin(), status.progress.end(), property));
-  };
-  metrics_.suspect_peers.Set(peers_that([](const auto& p) { return p.suspect; }));
-  metrics_.full_peers.Set(
-      peers_that([&](const auto& p) { return p.disk_full && p.id != status.id; }));
+  metrics_.Show(status);
+  if (std::exchange(sickness_, status.vitals.sickness) != status.vitals.sickness) {
+    observer_.OnSickness(status.vitals);
+  }
   metrics_.outstanding.Set(static_cast<double>(admission_.used()));
   metrics_.apply_queue_bytes.Set(static_cast<double>(applier_.queued_bytes()));
   // Clients of a full leader wait while it hands over: the next one may have room.

@@ -14,6 +14,7 @@
 #include "pkg/raftnode/append_pacer.h"
 #include "pkg/raftnode/applier.h"
 #include "pkg/raftnode/committed_feed.h"
+#include "pkg/raftnode/delay_meter.h"
 #include "pkg/raftnode/log_cache.h"
 #include "pkg/raftnode/log_writer.h"
 #include "pkg/raftnode/mailbox.h"
@@ -110,6 +111,7 @@ class Driver final : private RoleEvents {
   void NoteApplied();
   void CheckNothingLost();
   void CheckProgress();
+  void MeasureDelay(Clock::Duration now, Clock::Duration late);
   void CheckStall(Clock::Duration now);
   void CheckCordon(Clock::Duration now);
   void CheckRoom();
@@ -147,6 +149,7 @@ class Driver final : private RoleEvents {
   bool watching_reads_ = false;
   TransferTracker transfers_;
   ProgressWatch progress_;
+  DelayMeter delays_;
   // What the core was told last.
   uint64_t noted_persisted_ = 0;
   raft::Index noted_applied_;
@@ -163,8 +166,10 @@ class Driver final : private RoleEvents {
   std::map<Trouble, std::string> troubles_;
   GroupRoom room_;
   Clock::Duration next_tick_{0};
-  int founding_ticks_;               // left for Found
-  raft::Index snapshot_needed_ = 0;  // of at least this index; 0: none is
+  Clock::Duration backlog_until_{0};  // messages may have waited through a late tick
+  int founding_ticks_;                // left for Found
+  raft::Index snapshot_needed_ = 0;   // of at least this index; 0: none is
+  raft::Sickness sickness_ = raft::Sickness::kNone;
   bool stalled_ = false;
   Clock::Duration cordoned_until_{0};
   bool cordoned_ = false;

@@ -40,6 +40,16 @@ void Merge(WriteRequest request, WriteRequest* into) {
   std::move(request.entries.begin(), request.entries.end(), std::back_inserter(entries));
 }
 
+Clock::Duration SlowestWriteOf(size_t bytes) {
+  return Clock::Duration(std::chrono::seconds(1)) * bytes / LogWriter::kSlowestDisk;
+}
+
+size_t BytesToWrite(const WriteRequest& request) {
+  size_t bytes = 0;
+  for (const raft::Entry& e : request.entries) bytes += raft::EntryBytes(e);
+  return bytes;
+}
+
 }  // namespace
 
 LogWriter::LogWriter(wal::Wal& log, GatedExecutor& role, PeerSender& sender, RoleEvents& events,
@@ -57,10 +67,12 @@ bool LogWriter::Submit(WriteRequest request) {
     deferred_ = request.hard_state;
     return true;
   }
-  size_t bytes = 0;
-  for (const raft::Entry& e : request.entries) bytes += raft::EntryBytes(e);
+  const size_t bytes = BytesToWrite(request);
   if (bytes > 0) submitted_.Add(request.seq, bytes);
-  if (idle) BeginWait();
+  if (idle) {
+    BeginWait();
+    woken_at_.store(waiting_since_, std::memory_order_relaxed);
+  }
   bool scheduled = false;
   {
     MutexLock lock(mu_);
@@ -94,8 +106,16 @@ std::optional<Clock::Duration> LogWriter::WaitingSince() const {
   return waiting_since_;
 }
 
-Clock::Duration LogWriter::WriteTime() const {
-  return Clock::Duration(std::chrono::seconds(1)) * waiting_bytes_ / kSlowestDisk;
+Clock::Duration LogWriter::WriteTime() const { return SlowestWriteOf(waiting_bytes_); }
+
+std::optional<Clock::Duration> LogWriter::TakeLongestSync() {
+  const Clock::Duration longest = longest_sync_.exchange(kNoSync);
+  return longest == kNoSync ? std::nullopt : std::optional(longest);
+}
+
+void LogWriter::NoteSync(const WriteRequest& write, Clock::Duration took) {
+  took = std::max(took - SlowestWriteOf(BytesToWrite(write)), Clock::Duration(0));
+  if (took > longest_sync_.load()) longest_sync_ = took;
 }
 
 void LogWriter::ForgiveDelay(Clock::Duration delay) {
@@ -180,7 +200,9 @@ absl::Status LogWriter::AppendAndSync(const WriteRequest& write) {
   if (absl::Status s = log_.Sync(); !s.ok())
     return absl::DataLossError(s.ToString());  // whatever it is: never again
   const auto wait = begin - last_write_ < kMarkAfterInStream ? kMarkAfterInStream : kMarkAfter;
+  const Clock::Duration due = std::max(last_write_, woken_at_.load(std::memory_order_relaxed));
   last_write_ = clock_.Monotonic();
+  NoteSync(write, last_write_ - due);
   mark_due_ = last_write_ + wait;
   marked_ = false;
   metrics_.append_seconds.Observe(Seconds(appended - begin));

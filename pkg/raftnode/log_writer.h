@@ -62,6 +62,8 @@ class LogWriter {
   std::optional<Clock::Duration> WaitingSince() const;
   // What the slowest disk may take for the bytes that were submitted then, beside a sync.
   Clock::Duration WriteTime() const;
+  // The longest write that ended since the last call, less the slowest disk's time for its bytes.
+  std::optional<Clock::Duration> TakeLongestSync();
   // The process stood still for so long until now: that was not the disk.
   void ForgiveDelay(Clock::Duration delay);
 
@@ -75,6 +77,7 @@ class LogWriter {
   void DoWork();
   bool Cut();  // true: there may be more to cut
   absl::Status AppendAndSync(const WriteRequest& write);
+  void NoteSync(const WriteRequest& write, Clock::Duration took);
   void RetryLater(const absl::Status& why);
   void Fail(const absl::Status& status, std::string_view what);
   void ArmMark(std::chrono::nanoseconds delay);
@@ -101,6 +104,10 @@ class LogWriter {
   // Each role sets one of these and then reads the other, so at least one role sees both.
   std::atomic<uint64_t> durable_seq_{0};
   std::atomic<bool> awaited_ = false;
+
+  static constexpr Clock::Duration kNoSync{-1};
+  std::atomic<Clock::Duration> woken_at_{};  // when the idle log role last got a write
+  std::atomic<Clock::Duration> longest_sync_ = kNoSync;
 
   Mutex mu_;
   WriteRequest next_ ABSL_GUARDED_BY(mu_);  // all that waits for its turn; seq 0: nothing does

@@ -268,6 +268,17 @@ TEST_F(LogWriterTest, WaitingSinceTellsOfAStall) {
   EXPECT_EQ(writer_.WaitingSince(), std::nullopt);
 }
 
+TEST_F(LogWriterTest, ASyncCountsWithoutIdleTimeOrTheTimeForItsBytes) {
+  clock_.now = milliseconds(5000);
+  WriteRequest large = Write(1, 1, 1);
+  large.entries[0].data = Payload(std::string(LogWriter::kSlowestDisk - raft::kEntryOverhead, 'x'));
+  writer_.Submit(std::move(large));
+  clock_.now = milliseconds(6300);
+  Persist();
+  EXPECT_EQ(writer_.TakeLongestSync(), milliseconds(300));
+  EXPECT_EQ(writer_.TakeLongestSync(), std::nullopt);
+}
+
 TEST_F(LogWriterTest, LargeWritesMayTakeLonger) {
   writer_.Submit(Write(1, 1, 1));
   EXPECT_LT(writer_.WriteTime(), milliseconds(1));

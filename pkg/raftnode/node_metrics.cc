@@ -1,5 +1,10 @@
 #include "pkg/raftnode/node_metrics.h"
 
+#include <algorithm>
+#include <string>
+
+#include "pkg/raft/health.h"
+
 namespace kdb::raftnode {
 
 NodeMetrics::NodeMetrics(obs::Registry& r)
@@ -38,9 +43,8 @@ NodeMetrics::NodeMetrics(obs::Registry& r)
                                   "Times this member learned of a new leader")),
       late_ticks(r.AddCounter("kdb_raft_late_ticks_total",
                               "Ticks that came late because the process had been paused")),
-      fsync_stalls(r.AddCounter("kdb_raft_fsync_stalls_total",
-                                "Times a sync took longer than fsync-stall: a leader steps down, a "
-                                "follower does not campaign")),
+      fsync_stalls(
+          r.AddCounter("kdb_raft_fsync_stalls_total", "Times a sync took longer than fsync-stall")),
       flushes(r.AddCounter("kdb_raft_flushes_total", "Flushes of the state machine")),
       snapshot_needed(r.AddCounter(
           "kdb_raft_snapshot_needed_total",
@@ -68,6 +72,33 @@ NodeMetrics::NodeMetrics(obs::Registry& r)
           r.AddGauge("kdb_disk_available_bytes", "Free space on the data directory's disk")),
       disk_level(r.AddGauge("kdb_disk_level",
                             "0: enough space, 1: filling up, 2: nearly full, writes that grow data "
-                            "are refused, 3: full, all writes are refused")) {}
+                            "are refused, 3: full, all writes are refused")) {
+  using raft::Sickness;
+  for (Sickness s : {Sickness::kSlow, Sickness::kStuck, Sickness::kStalled, Sickness::kCutOff}) {
+    sick[s] = &r.AddGauge("kdb_raft_sick",
+                          "1 while this member is sick, by reason: slow, stuck, stalled or cut off",
+                          {{"reason", std::string(raft::NameOf(s))}});
+  }
+}
+
+void NodeMetrics::Show(const raft::RaftStatus& status) const {
+  is_leader.Set(status.role == raft::Role::kLeader ? 1 : 0);
+  cordoned.Set(status.cordoned ? 1 : 0);
+  term.Set(static_cast<double>(status.term));
+  commit_index.Set(static_cast<double>(status.commit));
+  applied_index.Set(static_cast<double>(status.applied));
+  last_index.Set(static_cast<double>(status.last_index));
+  auto peers_that = [&](auto property) {
+    return static_cast<double>(
+        std::count_if(status.progress.begin(), status.progress.end(), property));
+  };
+  suspect_peers.Set(peers_that([](const auto& p) { return p.suspect; }));
+  full_peers.Set(peers_that([&](const auto& p) { return p.disk_full && p.id != status.id; }));
+  ShowSickness(status.vitals.sickness);
+}
+
+void NodeMetrics::ShowSickness(raft::Sickness sickness) const {
+  for (const auto& [reason, gauge] : sick) gauge->Set(reason == sickness ? 1 : 0);
+}
 
 }  // namespace kdb::raftnode

@@ -1,13 +1,19 @@
 // The metrics of one Raft member.
 #pragma once
 
+#include <map>
+
 #include "pkg/obs/metrics.h"
+#include "pkg/raft/raft.h"
 
 namespace kdb::raftnode {
 
 // Thread-safe; the registry outlives it.
 struct NodeMetrics {
   explicit NodeMetrics(obs::Registry& registry);
+
+  void Show(const raft::RaftStatus& status) const;
+  void ShowSickness(raft::Sickness sickness) const;
 
   obs::Histogram& mailbox_seconds;
   obs::Histogram& append_seconds;
@@ -44,6 +50,7 @@ struct NodeMetrics {
   obs::Gauge& disk_total;
   obs::Gauge& disk_available;
   obs::Gauge& disk_level;
+  std::map<raft::Sickness, obs::Gauge*> sick;
 };
 
 }  // namespace kdb::raftnode

@@ -13,6 +13,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -53,8 +54,11 @@ struct Options {
   size_t log_step_bytes = 1 << 20;          // the log is cut by at least so much at once
   size_t flush_log_bytes = 64 << 20;        // log since the last flush of the state machine
   std::chrono::seconds flush_interval{120};
-  std::chrono::milliseconds fsync_stall{1000};  // a sync that takes longer gives up leadership
-  DiskLimits disk;                              // of the disk that the log is on
+  // A longer sync is a stall. A higher value also raises the thresholds of raft/health.h.
+  std::chrono::milliseconds fsync_stall{1000};
+  // Returns the age of the oldest unfinished table read. The raft role calls it at each tick.
+  std::function<Clock::Duration()> oldest_read = {};
+  DiskLimits disk;  // of the disk that the log is on
   // A leader answers reads without a round while a majority has promised not to vote. This relies
   // on the rates of the members' clocks (raft/lease.h).
   bool lease_reads = false;
@@ -117,6 +121,8 @@ class Observer {
   virtual void OnDegraded(const std::string& why, bool disk_full) = 0;
   // This member's cordon is in force or has ended; at once when it is lifted or has lapsed.
   virtual void OnCordon(bool /*cordoned*/) {}
+  // This member's sickness has changed. Its readiness does not depend on that.
+  virtual void OnSickness(const raft::Vitals&) {}
   // How full the disks are has changed. The node itself refuses proposals at kReserve alone: what
   // grows data, it cannot tell.
   virtual void OnDisk(const DiskStatus& disk) = 0;

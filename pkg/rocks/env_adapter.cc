@@ -7,6 +7,7 @@
 #include <cstdio>
 #include <ctime>
 #include <iterator>
+#include <optional>
 #include <utility>
 
 #include "pkg/base/mutex.h"
@@ -23,6 +24,8 @@ using rocksdb::IOStatus;
 using rocksdb::Slice;
 
 constexpr uint64_t kMostUnsynced = 4 << 20;  // bytes of one file
+// The time of a larger read depends on its size, so that time measures load.
+constexpr size_t kLargestWatchedRead = 1 << 20;
 
 // RocksDB goes on after one kind of error alone, a full disk. So UNAVAILABLE passes through it as
 // that, and is known again by these words.
@@ -83,12 +86,14 @@ class SequentialFile final : public rocksdb::FSSequentialFile {
 
 class RandomAccessFile final : public rocksdb::FSRandomAccessFile {
  public:
-  RandomAccessFile(std::unique_ptr<File> file, bool has_blobs)
-      : file_(std::move(file)), has_blobs_(has_blobs) {}
+  RandomAccessFile(std::unique_ptr<File> file, bool has_blobs, ReadWatch* watch)
+      : file_(std::move(file)), has_blobs_(has_blobs), watch_(watch) {}
 
   IOStatus Read(uint64_t offset, size_t n, const IOOptions&, Slice* result, char* scratch,
                 IODebugContext*) const override {
     if (has_blobs_ && WithoutBlobs::active()) return IOStatus::TimedOut("a large value");
+    std::optional<ReadWatch::Read> watched;
+    if (watch_ != nullptr && n <= kLargestWatchedRead) watched.emplace(*watch_);
     auto count = file_->ReadAt(offset, n, scratch);
     if (!count.ok()) return ToRocks(count.status());
     *result = Slice(scratch, *count);
@@ -98,6 +103,7 @@ class RandomAccessFile final : public rocksdb::FSRandomAccessFile {
  private:
   const std::unique_ptr<File> file_;
   const bool has_blobs_;
+  ReadWatch* const watch_;
 };
 
 class WritableFile final : public rocksdb::FSWritableFile {
@@ -241,7 +247,7 @@ IOStatus EnvAdapter::NewRandomAccessFile(const std::string& path, const FileOpti
                                          IODebugContext*) {
   auto file = Open(path, OpenMode::kReadOnly);
   if (!file.ok()) return ToRocks(file.status());
-  *result = std::make_unique<RandomAccessFile>(*std::move(file), path.ends_with(".blob"));
+  *result = std::make_unique<RandomAccessFile>(*std::move(file), path.ends_with(".blob"), reads_);
   return IOStatus::OK();
 }
 

@@ -12,6 +12,7 @@
 
 #include "pkg/env/file_system.h"
 #include "pkg/rocks/patience.h"
+#include "pkg/rocks/read_watch.h"
 
 namespace kdb::rocks {
 
@@ -41,10 +42,11 @@ class WithoutBlobs {
 // Thread-safe. Appends are not buffered here: RocksDB's writer hands over whole buffers.
 class EnvAdapter final : public rocksdb::FileSystem {
  public:
-  // `fs` outlives it. `patience` is that of the jobs that use it.
+  // `fs` and `reads` outlive it. `patience` is that of the jobs that use it.
   explicit EnvAdapter(kdb::FileSystem& fs,
-                      std::shared_ptr<Patience> patience = std::make_shared<Patience>())
-      : fs_(fs), patience_(std::move(patience)) {}
+                      std::shared_ptr<Patience> patience = std::make_shared<Patience>(),
+                      ReadWatch* reads = nullptr)
+      : fs_(fs), patience_(std::move(patience)), reads_(reads) {}
 
   const char* Name() const override { return "kdb"; }
 
@@ -109,6 +111,7 @@ class EnvAdapter final : public rocksdb::FileSystem {
 
   kdb::FileSystem& fs_;
   const std::shared_ptr<Patience> patience_;  // shared with the environment and the engine
+  ReadWatch* const reads_;                    // may be null
 };
 
 }  // namespace kdb::rocks

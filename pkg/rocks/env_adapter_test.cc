@@ -31,5 +31,31 @@ TEST(EnvAdapterTest, SyncsWithinLargeWrites) {
   EXPECT_EQ(file->GetFileSize({}, nullptr), 10 * kMiB);
 }
 
+TEST(EnvAdapterTest, TheWatchSeesAnUnfinishedReadBesideQuickOnes) {
+  using std::chrono::seconds;
+  MemoryFileSystem fs;
+  ASSERT_TRUE(WriteFileDurably(fs, "/1.sst", "a").ok());
+  ReadWatch watch;
+  EnvAdapter adapter(fs, std::make_shared<Patience>(), &watch);
+  std::unique_ptr<rocksdb::FSRandomAccessFile> file;
+  ASSERT_TRUE(adapter.NewRandomAccessFile("/1.sst", {}, &file, nullptr).ok());
+  int now = 0;
+  const auto look = [&] {
+    const ReadWatch::Read quick(watch);
+    return watch.Oldest(seconds(++now)) / seconds(1);
+  };
+  std::vector<int64_t> ages;
+  fs.faults().SetHook([&](FsOp op, const std::string&) {
+    if (op == FsOp::kRead) ages = {look(), look(), look()};
+    return absl::OkStatus();
+  });
+  char byte = 0;
+  rocksdb::Slice result;
+  ASSERT_TRUE(file->Read(0, 1, {}, &result, &byte, nullptr).ok());
+  EXPECT_THAT(ages, ::testing::ElementsAre(0, 1, 2));
+  EXPECT_EQ(look(), 0);
+  EXPECT_EQ(look(), 0);
+}
+
 }  // namespace
 }  // namespace kdb::rocks

@@ -365,7 +365,7 @@ absl::StatusOr<std::unique_ptr<storage::Engine>> OpenRocksEngine(FileSystem& fs,
                                                                  const std::string& dir,
                                                                  const Options& options) {
   auto patience = std::make_shared<Patience>();
-  auto env = NewPatientEnv(std::make_shared<EnvAdapter>(fs, patience), patience);
+  auto env = NewPatientEnv(std::make_shared<EnvAdapter>(fs, patience, options.reads), patience);
   KDB_RETURN_IF_ERROR(CreateDirs(fs, dir));
   rocksdb::Options rocks = RocksOptions(options);
   if (const auto space = fs.DiskSpace(dir); space.ok() && space->total_bytes > 0) {

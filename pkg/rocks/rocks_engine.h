@@ -13,11 +13,14 @@ class Registry;
 
 namespace kdb::rocks {
 
+class ReadWatch;
+
 struct Options {
   uint64_t block_cache_bytes = 128 << 20;
   uint64_t memtable_bytes = 64 << 20;
   int background_jobs = 2;
   obs::Registry* metrics = nullptr;  // gets kdb_rocksdb_*, and outlives the engine; may be null
+  ReadWatch* reads = nullptr;        // outlives the engine; may be null
 };
 
 // What the engine adds to the contract of storage::Engine:

@@ -9,6 +9,7 @@
 #include "pkg/base/status.h"
 #include "pkg/config/addresses.h"
 #include "pkg/datadir/quarantine.h"
+#include "pkg/rocks/read_watch.h"
 
 namespace kdb::process {
 namespace {
@@ -30,9 +31,10 @@ void AddSettings(const StorageProgram& program, config::Settings& s, LogSettings
                 milliseconds(5), milliseconds(10'000));
   s.AddBytes("segment-size", &raft.wal.segment_bytes, "Size of one file of the Raft log", 1 << 20,
              1 << 30);
-  s.AddDuration("fsync-stall", &raft.fsync_stall,
-                "A leader steps down if an fsync takes longer than this", milliseconds(50),
-                milliseconds(60'000));
+  s.AddDuration(
+      "fsync-stall", &raft.fsync_stall,
+      "A leader steps down if an fsync takes longer than this, and its followers are quicker",
+      milliseconds(50), milliseconds(60'000));
   s.Add("accept-data-loss", &raft.accept_data_loss,
         "Start a group's only member although the end of its Raft log is lost. Set it for one "
         "start only");
@@ -64,6 +66,9 @@ absl::Status Serve(const StorageProgram& program, const config::Settings& settin
   KDB_ASSIGN_OR_RETURN(server.listen.tls, tls_files.ForCluster(tls, program.role));
   rocks::Options engine = program.rocks;
   engine.metrics = &metrics;
+  rocks::ReadWatch reads;
+  engine.reads = &reads;
+  server.member.raft.oldest_read = [&] { return reads.Oldest(clock.Monotonic()); };
   const member::Environment env{
       .fs = *fs,
       .clock = clock,

@@ -1,0 +1,53 @@
+#include "pkg/raftnode/delay_meter.h"
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+
+#include "pkg/base/mutant.h"
+
+namespace kdb::raftnode {
+namespace {
+
+constexpr int kUsualSyncWindows = 15;  // an idle disk is presumed healthy after these
+
+}  // namespace
+
+raft::Delay DelayMeter::Tick(Clock::Duration now, const Waits& waits) {
+  // A paused process also prolongs its syncs and reads, which says nothing about the disk.
+  const Clock::Duration paused = std::max(waits.tick, Clock::Duration(0));
+  const auto add_disk = [&](Clock::Duration wait, raft::Delay::Cause cause) {
+    if (wait > 2 * paused) Add(now, wait, cause);
+  };
+  add_disk(std::max({waits.finished_sync.value_or(Clock::Duration(0)), waits.unfinished_sync,
+                     UsualSync(now, waits.finished_sync)}),
+           raft::Delay::kSync);
+  if (!KDB_MUTANT(delay_ignores_reads)) add_disk(waits.read, raft::Delay::kRead);
+  Add(now, KDB_MUTANT(delay_ignores_ticks) ? Clock::Duration(0) : paused, raft::Delay::kCpu);
+  while (now - peaks_.front().at > window_) peaks_.pop_front();
+  return peaks_.front().delay;
+}
+
+void DelayMeter::Add(Clock::Duration now, Clock::Duration wait, raft::Delay::Cause cause) {
+  const auto ms =
+      static_cast<uint32_t>(std::min<int64_t>(wait / std::chrono::milliseconds(1), UINT32_MAX));
+  while (!peaks_.empty() && peaks_.back().delay.ms <= ms) peaks_.pop_back();
+  peaks_.push_back({now, {ms, cause}});
+}
+
+// A group that seldom writes, such as meta, has no sync in most windows. The quickest of its last
+// few syncs fills the gaps, so a single slow sync has no lasting effect.
+Clock::Duration DelayMeter::UsualSync(Clock::Duration now,
+                                      std::optional<Clock::Duration> finished) {
+  if (finished) {
+    if (now - sync_window_began_ >= window_) {
+      std::shift_right(syncs_.begin(), syncs_.end(), 1);
+      sync_window_began_ = now;
+    }
+    syncs_.front() = *finished;
+  }
+  if (now - sync_window_began_ > kUsualSyncWindows * window_) return Clock::Duration(0);
+  return *std::min_element(syncs_.begin(), syncs_.end());
+}
+
+}  // namespace kdb::raftnode
