@@ -34,6 +34,7 @@ struct MemberRow {
   std::optional<shardpb::StatusReply> status = {};
   std::string trouble = {};
   uint64_t lag = 0;  // entries of its own log, or committed by its leader, that it has not applied
+  shardpb::MemberStatus seen = {};  // by its leader
 };
 
 // A member that gets no entries has applied all of its own log, so that log says too little.
@@ -48,6 +49,15 @@ void FillLags(std::vector<MemberRow>& rows) {
     const uint64_t goal = std::max(row.status->last_index(), committed[row.gid]);
     row.lag = goal - std::min(goal, row.status->applied());
   }
+}
+
+void FillLeadersViews(std::vector<MemberRow>& rows) {
+  std::map<std::pair<uint64_t, uint64_t>, shardpb::MemberStatus> seen;  // by gid and id
+  for (const MemberRow& row : rows) {
+    if (!row.status) continue;
+    for (const auto& member : row.status->progress()) seen[{row.gid, member.id()}] = member;
+  }
+  for (MemberRow& row : rows) row.seen = seen[{row.gid, row.id}];
 }
 
 std::vector<MemberRow> AskAll(const catalog::Catalog& catalog, const tls::Policy& tls) {
@@ -83,6 +93,7 @@ std::vector<MemberRow> AskAll(const catalog::Catalog& catalog, const tls::Policy
     rows[i].status = *std::move(replies[i]);
   }
   FillLags(rows);
+  FillLeadersViews(rows);
   return rows;
 }
 
@@ -110,8 +121,12 @@ std::string HoldLine(const std::vector<MemberRow>& rows) {
 }
 
 nlohmann::json ToJson(const MemberRow& row) {
-  nlohmann::json json{
-      {"group", row.gid}, {"id", row.id}, {"address", row.address}, {"cordoned", row.cordoned}};
+  nlohmann::json json{{"group", row.gid},
+                      {"id", row.id},
+                      {"address", row.address},
+                      {"cordoned", row.cordoned},
+                      {"sickness", row.seen.sickness()},
+                      {"sickness_reason", row.seen.sickness_reason()}};
   if (!row.status.has_value()) {
     json.update({{"role", "unknown"}, {"trouble", row.trouble}});
     return json;
@@ -162,6 +177,10 @@ std::string MemberTable(const std::vector<MemberRow>& rows) {
       text += fmt::format("member {} at {}: cordoned: it leads only while no other member can\n",
                           row.id, row.address);
     }
+    if (!row.seen.sickness().empty()) {
+      text += fmt::format("member {} at {}: {}: {}\n", row.id, row.address, row.seen.sickness(),
+                          row.seen.sickness_reason());
+    }
     if (row.trouble.empty()) continue;
     text += fmt::format("member {} at {}: {}\n", row.id, row.address, row.trouble);
   }
@@ -200,12 +219,10 @@ absl::StatusOr<metapb::ListMovesReply> AskMetaLeader(const std::vector<MemberRow
   return meta->ListMoves(kMemberTimeout);
 }
 
-// Empty before the first member is upgraded, and after finalization.
-std::string OpenUpgradeText(const UpgradeView& upgrade, const std::vector<MemberRow>& rows) {
-  const bool begun = std::ranges::any_of(rows, [](const MemberRow& row) {
+bool AnyIsUpgraded(const std::vector<MemberRow>& rows) {
+  return std::ranges::any_of(rows, [](const MemberRow& row) {
     return row.status.has_value() && row.status->known_apply_level() > 0;
   });
-  return begun && !upgrade.finalized() ? UpgradeText(upgrade) : "";
 }
 
 // A rescue that is under way must be named in the same command.
@@ -250,14 +267,19 @@ StatusPages StatusOf(const catalog::Catalog& catalog, const tls::Policy& tls,
   json.update(RescuesJson(catalog));
   const std::vector<uint64_t> leaderless = GroupsWithoutLeader(catalog, rows);
   json["without_leader"] = leaderless;
-  const UpgradeView upgrade = UpgradeViewOf(catalog, AskMetaLeader(rows, meta));
+  UpgradeView upgrade = UpgradeViewOf(catalog, AskMetaLeader(rows, meta));
+  if (!AnyIsUpgraded(rows)) NoteNoNewMember(upgrade);
   json["upgrade"] = UpgradeJson(upgrade);
   for (const MemberRow& row : rows) json["members"].push_back(ToJson(row));
   return {.text = fmt::format("cluster {}, catalog version {}\n{}{}", catalog.cluster_id(),
                               catalog.version(), MemberTable(rows), ScalingText(catalog)) +
-                  OpenUpgradeText(upgrade, rows) + LeaderlessMetaText(rows) +
+                  (IsUnderWay(upgrade) ? UpgradeText(upgrade) : "") + LeaderlessMetaText(rows) +
                   LeaderlessText(catalog, leaderless) + RescuesText(catalog),
           .json = json.dump(2) + "\n"};
+}
+
+bool HasUpgradedMember(const catalog::Catalog& catalog, const tls::Policy& tls) {
+  return AnyIsUpgraded(AskAll(catalog, tls));
 }
 
 Cluster::Cluster(const ClusterOptions& options)

@@ -37,6 +37,9 @@ struct StatusPages {
 StatusPages StatusOf(const catalog::Catalog& catalog, const tls::Policy& tls,
                      rpc::MetaClient* meta = nullptr);
 
+// Asks all members of the catalog. True: one of them runs this release.
+bool HasUpgradedMember(const catalog::Catalog& catalog, const tls::Policy& tls);
+
 // Each prints to stdout on OK. Errors are the servers'.
 class Cluster {
  public:

@@ -108,5 +108,27 @@ TEST(ClusterTest, StatusMentionsAnUpgradeOnlyWhileItIsOpen) {
   EXPECT_THAT(text_of(7, 7), ::testing::Not(::testing::HasSubstr("upgrade")));
 }
 
+TEST(ClusterTest, StatusNamesASickMemberAndTheReason) {
+  shardpb::StatusReply leads = Server::Follower();
+  leads.set_role("leader");
+  shardpb::MemberStatus& seen = *leads.add_progress();
+  seen.set_id(2);
+  seen.set_sickness("slow");
+  seen.set_sickness_reason("why");
+  const Server leader(leads), follower;
+  catalog::Catalog catalog;
+  for (const Server* server : {&leader, &follower}) {
+    catalog::Member* member = catalog.mutable_meta()->add_members();
+    member->set_id(catalog.meta().members_size());
+    member->set_uuid("new");
+    member->set_address(server->address());
+  }
+  const StatusPages pages = StatusOf(catalog, {});
+  EXPECT_THAT(pages.text, ::testing::HasSubstr("2 at " + follower.address() + ": slow: why\n"));
+  const auto members = nlohmann::json::parse(pages.json)["members"];
+  EXPECT_EQ(members[0]["sickness"], "");
+  EXPECT_EQ(members[1]["sickness"], "slow");
+}
+
 }  // namespace
 }  // namespace kdb::ctl

@@ -25,8 +25,11 @@ std::string RoleOf(const catalog::Member& member) {
 }
 
 std::string StateOf(const memberpb::MemberView& view, uint64_t leader) {
-  if (view.member().id() == leader) return "leader";
+  const std::string sick =
+      view.sickness().empty() ? "" : view.sickness() + ": " + view.sickness_reason();
+  if (view.member().id() == leader) return sick.empty() ? "leader" : "leader, " + sick;
   if (view.suspect()) return "lost entries it had acknowledged: replace it";
+  if (!sick.empty()) return view.waits_for().empty() ? sick : sick + "; " + view.waits_for();
   if (!view.waits_for().empty()) return view.waits_for();
   return view.active() ? "healthy" : "no recent contact";
 }
@@ -64,6 +67,8 @@ nlohmann::json MembersToJson(const memberpb::ListMembersReply& group) {
                        {"suspect", view.suspect()},
                        {"cordoned", view.cordoned()},
                        {"disk_full", view.disk_full()},
+                       {"sickness", view.sickness()},
+                       {"sickness_reason", view.sickness_reason()},
                        {"match", view.match()},
                        {"waits_for", view.waits_for()}});
   }

@@ -82,5 +82,16 @@ TEST(MemberCommandsTest, AMemberHasComeWhenTheOneItReplacesIsGone) {
   EXPECT_TRUE(*HasCome(group, 5, 4, &waits_for));
 }
 
+TEST(MemberCommandsTest, ASickMemberIsNotCalledHealthy) {
+  memberpb::ListMembersReply group = Sample();
+  for (const int i : {0, 1}) {
+    group.mutable_members(i)->set_sickness("stuck");
+    group.mutable_members(i)->set_sickness_reason("why");
+  }
+  const std::string text = FormatMembers(group, Output::kText);
+  EXPECT_NE(text.find("1000  stuck: why, cordoned\n"), text.npos) << text;
+  EXPECT_NE(text.find("1000  leader, stuck: why, disk full\n"), text.npos) << text;
+}
+
 }  // namespace
 }  // namespace kdb::ctl

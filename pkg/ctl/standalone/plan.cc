@@ -114,8 +114,8 @@ ChildSpec StandalonePlan::Meta() const {
 }
 
 ChildSpec StandalonePlan::Kv() const {
-  // A leader that steps down for a slow disk has no successor here. A start reads whole log
-  // segments, so small ones save time and memory.
+  // A slow disk must not make the only member unready. A start reads whole log segments, so small
+  // ones save time and memory.
   std::vector<std::string> defaults = {"--fsync-stall=60s", "--segment-size=4MiB",
                                        fmt::format("--disk-warn={}", disk_full_percent - 4),
                                        fmt::format("--disk-full={}", disk_full_percent)};

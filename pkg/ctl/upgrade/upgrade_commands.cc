@@ -50,8 +50,9 @@ UpgradeCommands::UpgradeCommands(const ClusterOptions& options, Terminal& termin
 absl::Status UpgradeCommands::Status() {
   KDB_ASSIGN_OR_RETURN(const catalog::Catalog catalog, ReadCatalog());
   const absl::StatusOr<metapb::ListMovesReply> listing = meta_.ListMoves(options_.timeout);
-  const UpgradeView view = UpgradeViewOf(catalog, listing);
+  UpgradeView view = UpgradeViewOf(catalog, listing);
   if (view.unknown) return WithContext(view.status.text(), listing.status());
+  if (view.old_leader && !HasUpgradedMember(catalog, options_.tls)) NoteNoNewMember(view);
   Print(view);
   return absl::OkStatus();
 }

@@ -156,5 +156,18 @@ TEST(UpgradeViewTest, WithoutALeaderOnlyAFinalizedCatalogCounts) {
   EXPECT_TRUE(UpgradeViewOf(catalog, absl::UnavailableError("")).finalized());
 }
 
+TEST_F(UpgradeCommandsTest, AnOldClusterHasNothingToRollBack) {
+  ASSERT_TRUE(With({TwoGroups(512)}).Status().ok());
+  EXPECT_EQ(
+      terminal_.out,
+      "upgrade: not started, feature version 13; the servers run an older release than kdbctl\n");
+}
+
+TEST(UpgradeViewTest, AnUpgradeLastsWhileAGroupReportsTheOldVersion) {
+  EXPECT_TRUE(IsUnderWay(UpgradeViewOf({}, UpgradeIn(UpgradeStatus::FINALIZED, {14, 13}))));
+  EXPECT_FALSE(IsUnderWay(UpgradeViewOf({}, UpgradeIn(UpgradeStatus::FINALIZED, {14, 14}))));
+  EXPECT_FALSE(IsUnderWay(UpgradeViewOf({}, UpgradeIn(UpgradeStatus::FINALIZED, {14}))));
+}
+
 }  // namespace
 }  // namespace kdb::ctl

@@ -73,8 +73,22 @@ UpgradeView UpgradeViewOf(const catalog::Catalog& catalog,
   return view;
 }
 
+void NoteNoNewMember(UpgradeView& view) {
+  if (view.old_leader || view.unknown) view.begun = view.rollback_possible = false;
+}
+
+// A group that has not reported at all may just be down, long after the upgrade.
+bool IsUnderWay(const UpgradeView& view) {
+  return view.finalized() ? view.feature_version < shard::kFinalized.groups : view.begun;
+}
+
 std::string UpgradeText(const UpgradeView& view) {
   if (view.unknown) return fmt::format("upgrade: unknown, because {}\n", view.status.text());
+  if (!view.begun) {
+    return fmt::format(
+        "upgrade: not started, feature version {}; the servers run an older release than kdbctl\n",
+        view.feature_version);
+  }
   std::string text = fmt::format("upgrade: {}, feature version {}; a rollback to {} is {}\n",
                                  view.finalized() ? "finalized" : "not finalized",
                                  view.feature_version, shard::kBeforeFinalization.release,

@@ -20,12 +20,18 @@ struct UpgradeView {
   std::vector<uint64_t> late_groups;  // have not reported the version of the finalized cluster
   bool old_leader = false;            // meta's leader cannot finalize
   bool unknown = false;               // only a catalog that may be stale says "not finalized"
+  bool begun = true;                  // false: no member that answers runs this release
   bool rollback_possible = false;     // also false if unknown
 };
 
 // `listing` is the answer of meta's leader. If that failed, `catalog` of any meta server stands in.
 UpgradeView UpgradeViewOf(const catalog::Catalog& catalog,
                           const absl::StatusOr<metapb::ListMovesReply>& listing);
+
+// Call it if no member that answers runs this release.
+void NoteNoNewMember(UpgradeView& view);
+// Whether `kdbctl status` should mention the upgrade.
+bool IsUnderWay(const UpgradeView& view);
 
 // Returns whole lines.
 std::string UpgradeText(const UpgradeView& view);
