@@ -67,6 +67,20 @@ TEST_F(LeadersTest, OnlyAHealthyUncordonedVoterThatHasCaughtUpTakesOver) {
   EXPECT_THAT(servers_.calls, ElementsAre("transfer 3 3"));
 }
 
+TEST_F(LeadersTest, AMemberThatIsSickOrHasYieldedDoesNotTakeOver) {
+  Found(2);
+  Enable();
+  for (const int gid : {1, 2}) {
+    ServerOf(gid, 0).mutable_progress(1)->set_sickness("slow");
+    ServerOf(gid, 0).mutable_progress(2)->set_yielded(true);
+  }
+  PassAfter(30);
+  EXPECT_THAT(servers_.calls, IsEmpty());
+  ServerOf(2, 0).mutable_progress(2)->set_yielded(false);
+  Pass();
+  EXPECT_THAT(servers_.calls, ElementsAre("transfer 2 3"));
+}
+
 TEST_F(LeadersTest, NoneMovesWhileSlotsMove) {
   Found(3);
   Enable();

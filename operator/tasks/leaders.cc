@@ -28,7 +28,8 @@ bool CanTakeOver(const Scope& scope, const Server& leader, const Server& server)
   return std::none_of(cordons.begin(), cordons.end(),
                       [&](const catalog::Cordon& cordon) { return cordon.member() == id; }) &&
          std::any_of(members.begin(), members.end(), [&](const shardpb::MemberStatus& member) {
-           return member.id() == id && !member.learner();
+           return member.id() == id && !member.learner() && member.sickness().empty() &&
+                  !member.yielded();
          });
 }
 
