@@ -93,7 +93,7 @@ TEST_F(OwnershipTest, TheConnectionSecretHasTheFirstPasswordUnderTheChosenKey) {
   Pass();
   EXPECT_EQ(Condition("Ready"), "False SecretMissing");
   PatchSpec(R"({"auth": {"secretName": null, "disabled": true}})");
-  Pass();
+  Rounds(5);
   EXPECT_EQ(Connection("uri"), "redis://my-proxy.shop.svc:6379");
   EXPECT_EQ(Connection("password"), "");
 }

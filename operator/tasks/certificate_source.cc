@@ -73,7 +73,7 @@ Outcome RequireSecret(const Scope& scope, const Secrets& secrets, const std::str
   std::string message = "spec.tls: there is no Secret " + name;
   return scope.cluster.cluster_id.empty()
              ? Wait("SecretMissing", std::move(message), {kube::kSecret, name})
-             : Fail("SecretMissing", std::move(message));
+             : LateSecret(std::move(message));
 }
 
 Outcome InvalidSecret(const std::string& name, const absl::Status& error) {

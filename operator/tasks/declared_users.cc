@@ -17,11 +17,11 @@ constexpr char kAclFileKey[] = "users.acl";
 Outcome ReadKey(Scope& scope, const std::string& name, const std::string& key,
                 std::string* content) {
   const auto secret = scope.api.Get(kube::kSecret, scope.cluster.ns, name);
-  if (absl::IsNotFound(secret.status())) return Fail("SecretMissing", "there is no Secret " + name);
+  if (absl::IsNotFound(secret.status())) return LateSecret("there is no Secret " + name);
   if (!secret.ok()) return ApiError(secret.status());
   const resources::Files files = resources::FilesOf(*secret);
   if (!files.contains(key)) {
-    return Fail("SecretMissing", fmt::format("the Secret {} has no key \"{}\"", name, key));
+    return LateSecret(fmt::format("the Secret {} has no key \"{}\"", name, key));
   }
   *content = files.at(key);
   return Done();
@@ -54,7 +54,7 @@ Outcome AddPasswords(Scope& scope, const std::string& secret, acl::User* user) {
     if (!Trim(line).empty()) rules.push_back("#" + acl::HashPassword(line));
   }
   if (rules.empty()) {
-    return Fail("SecretMissing", fmt::format("the Secret {} has no password in UTF-8", secret));
+    return LateSecret(fmt::format("the Secret {} has no password in UTF-8", secret));
   }
   const absl::Status status =
       user->Apply(std::vector<std::string_view>(rules.begin(), rules.end()));

@@ -45,7 +45,7 @@ constexpr FlagField kFlagFields[] = {{"--store", "store"},
                                      {"--at", "time", true},
                                      {"--allow-stale", "allowStale", true},
                                      {"--allow-mismatch", "allowMismatch", true},
-                                     {"--any-architecture", "anyArchitecture", true}};
+                                     {"--any-architecture", "anyArchitecture"}};
 
 constexpr FlagField kImportFields[] = {{"--from", "from"},
                                        {"--from-user", "user"},
@@ -193,12 +193,12 @@ Outcome CheckSecret(Scope& scope, const std::string& name, const std::string& fi
   if (name.empty()) return Done();
   const auto secret = scope.api.Get(kube::kSecret, scope.cluster.ns, name);
   if (absl::IsNotFound(secret.status())) {
-    return Fail("SecretMissing", fmt::format("{}: there is no Secret {}", field, name));
+    return LateSecret(fmt::format("{}: there is no Secret {}", field, name));
   }
   if (!secret.ok()) return ApiError(secret.status());
   for (const std::string& key : keys) {
     if (kube::PartAt(*secret, "/data").contains(key)) continue;
-    return Fail("SecretMissing", fmt::format("{}: the Secret {} has no key {}", field, name, key));
+    return LateSecret(fmt::format("{}: the Secret {} has no key {}", field, name, key));
   }
   return Done();
 }

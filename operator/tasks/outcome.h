@@ -66,6 +66,10 @@ inline Outcome ApiError(const absl::Status& error) { return Retry("ApiError", er
 inline Outcome Fail(std::string reason, std::string message, std::chrono::seconds limit = {}) {
   return {Outcome::Kind::kFail, std::move(reason), std::move(message), {.limit = limit}};
 }
+// Another controller, such as External Secrets or cert-manager, may be about to write the Secret.
+inline Outcome LateSecret(std::string message) {
+  return Fail("SecretMissing", std::move(message), std::chrono::minutes(10));
+}
 
 // Keeps the first failure, else the first outcome that is not done.
 inline void KeepWorse(const Outcome& next, Outcome* worst) {

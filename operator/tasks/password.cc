@@ -2,11 +2,14 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <chrono>
 #include <string>
+#include <utility>
 
 #include "absl/strings/escaping.h"
 #include "operator/resources/names.h"
 #include "operator/tasks/objects.h"
+#include "operator/tasks/pods.h"
 #include "operator/tasks/tasks.h"
 #include "pkg/base/random.h"
 #include "pkg/base/text.h"
@@ -15,6 +18,11 @@ namespace kdb::tasks {
 namespace {
 
 constexpr size_t kPasswordLength = 24;
+// A kubelet updates a mounted Secret as soon as its pod changes, and a proxy then reads the file
+// within seconds. The pods change several times, because a kubelet may miss one change.
+constexpr std::chrono::seconds kPasswordLoadTime{20};
+constexpr int64_t kPasswordReminderMillis = 5000;
+constexpr char kPasswordReminder[] = "kdb.eraft.io/password-reminder";
 
 // Takes every character from the operating system's randomness.
 std::string NewPassword() {
@@ -51,11 +59,57 @@ std::string FirstPassword(const kube::Json& secret, const std::string& key) {
   return {};
 }
 
-Outcome SecretMissing(const api::Cluster& cluster, const std::string& what) {
-  return Fail("SecretMissing",
-              fmt::format("{}; restore it, or create it: kubectl -n {} create secret generic {} "
-                          "--from-literal={}=...",
-                          what, cluster.ns, cluster.PasswordSecret(), cluster.auth_key));
+std::string WithSecretAdvice(const api::Cluster& cluster, const std::string& what) {
+  return fmt::format(
+      "{}; restore it, or create it: kubectl -n {} create secret generic {} "
+      "--from-literal={}=...",
+      what, cluster.ns, cluster.PasswordSecret(), cluster.auth_key);
+}
+
+// Returns an empty string if the cluster has published no password.
+absl::StatusOr<std::string> PublishedPassword(const Scope& scope) {
+  if (scope.memory.published_password) return *scope.memory.published_password;
+  const api::Cluster& cluster = scope.cluster;
+  const auto secret = scope.api.Get(kube::kSecret, cluster.ns, resources::ConnectionName(cluster));
+  if (!secret.ok() && !absl::IsNotFound(secret.status())) return secret.status();
+  return secret.ok() && IsOwned(cluster, *secret) ? FirstPassword(*secret, api::kPasswordKey) : "";
+}
+
+Outcome PublishConnection(Scope& scope, const std::string& password) {
+  const resources::Files& files = scope.memory.certificates.files;
+  // KeepCertificates has failed and says why. Applications must not lose their CA meanwhile.
+  if (scope.pod_tls.ServesClients() && !files.contains("clients.crt")) return Done();
+  const std::string ca = FileOf(files, resources::kClientsCaFile);
+  Outcome outcome =
+      ApplyAll(scope, {resources::ConnectionSecret(scope.cluster, password, ca,
+                                                   OtherTlsHost(scope.cluster, files))});
+  // A write that has failed may still have arrived.
+  scope.memory.published_password = outcome.done() ? std::optional(password) : std::nullopt;
+  return outcome;
+}
+
+// Such a proxy started before spec.auth changed, and never gets the new password.
+bool ReadsOtherPassword(const api::Cluster& cluster, const kube::Json& pod) {
+  for (const kube::Json& volume : kube::PartAt(pod, "/spec/volumes")) {
+    if (kube::TextAt(volume, "/name") != "password") continue;
+    return !cluster.auth ||
+           kube::TextAt(volume, "/secret/secretName") != cluster.PasswordSecret() ||
+           kube::At<std::string>(volume, "/secret/items/0/key", api::kPasswordKey) !=
+               cluster.auth_key;
+  }
+  return false;
+}
+
+Outcome RemindProxies(Scope& scope) {
+  const std::string mark = std::to_string(scope.wall_millis / kPasswordReminderMillis);
+  const kube::Json patch{{"metadata", {{"annotations", {{kPasswordReminder, mark}}}}}};
+  for (const kube::Object& pod : scope.ProxyPods()) {
+    if (kube::AnnotationOf(*pod, kPasswordReminder) == mark) continue;
+    const absl::Status status =
+        scope.api.Patch(kube::kPod, scope.cluster.ns, kube::NameOf(*pod), patch).status();
+    if (!status.ok() && !absl::IsNotFound(status)) return ApiError(status);
+  }
+  return Deferred("ChangingPassword", "the proxies are loading their passwords");
 }
 
 }  // namespace
@@ -67,11 +121,13 @@ Outcome KeepPassword(Scope& scope) {
   absl::StatusOr<kube::Json> secret = scope.api.Get(kube::kSecret, cluster.ns, name);
   if (absl::IsNotFound(secret.status())) {
     if (!cluster.auth_secret.empty()) {
-      return SecretMissing(cluster, "spec.auth.secretName: there is no Secret " + name);
+      return LateSecret(
+          WithSecretAdvice(cluster, "spec.auth.secretName: there is no Secret " + name));
     }
     if (WasInUse(scope, name)) {
-      return SecretMissing(cluster,
-                           fmt::format("the Secret {} with the password was deleted", name));
+      return Fail("SecretMissing",
+                  WithSecretAdvice(
+                      cluster, fmt::format("the Secret {} with the password was deleted", name)));
     }
     const resources::Desired made{kube::kSecret, resources::PasswordSecret(cluster, NewPassword())};
     secret = scope.api.Create(made.kind, made.object);
@@ -80,19 +136,36 @@ Outcome KeepPassword(Scope& scope) {
   if (!secret.ok()) return ApiError(secret.status());
   scope.password = FirstPassword(*secret, cluster.auth_key);
   if (!scope.password.empty()) return Done();
-  return Fail("SecretMissing",
-              fmt::format("the Secret {} has no password in UTF-8 under the key \"{}\"", name,
-                          cluster.auth_key));
+  return LateSecret(fmt::format("the Secret {} has no password in UTF-8 under the key \"{}\"", name,
+                                cluster.auth_key));
 }
 
 Outcome ApplyConnection(Scope& scope) {
   if (scope.cluster.hibernate) return Done();  // the password was not read
-  const resources::Files& files = scope.memory.certificates.files;
-  // KeepCertificates has failed and says why. Applications must not lose their CA meanwhile.
-  if (scope.pod_tls.ServesClients() && !files.contains("clients.crt")) return Done();
-  const std::string ca = FileOf(files, resources::kClientsCaFile);
-  return ApplyAll(scope, {resources::ConnectionSecret(scope.cluster, scope.password, ca,
-                                                      OtherTlsHost(scope.cluster, files))});
+  const absl::StatusOr<std::string> published = PublishedPassword(scope);
+  if (!published.ok()) return ApiError(published.status());
+  // Otherwise ChangePassword decides when applications get a new password.
+  const bool at_once = published->empty() || scope.ProxyPods().empty();
+  return PublishConnection(scope, at_once ? scope.password : *published);
+}
+
+// The proxies accept the published password too, so clients are served throughout the wait.
+Outcome ChangePassword(Scope& scope) {
+  Memory& memory = scope.memory;
+  const bool unpublished = memory.published_password.value_or(scope.password) != scope.password;
+  if (std::exchange(memory.next_password, scope.password) != scope.password && unpublished) {
+    memory.password_loads_until = scope.now + kPasswordLoadTime;
+  }
+  if (scope.now < memory.password_loads_until) return RemindProxies(scope);
+  if (!unpublished) return Done();
+  for (const kube::Object& pod : scope.ProxyPods()) {
+    if (!IsReady(*pod) || !ReadsOtherPassword(scope.cluster, *pod)) continue;
+    return Deferred("ChangingPassword", "waiting for the restart of " + kube::NameOf(*pod));
+  }
+  if (Outcome outcome = PublishConnection(scope, scope.password); !outcome.done()) return outcome;
+  // The proxies drop the old password when they load the published one.
+  memory.password_loads_until = scope.now + kPasswordLoadTime;
+  return RemindProxies(scope);
 }
 
 }  // namespace kdb::tasks

@@ -51,6 +51,12 @@ struct Memory {
   Outcome users;
   bool nopass_ignored = false;  // the ACL file's line for `default` would remove a password
 
+  // The password in the Secret NAME-connection; nothing: it was not read yet.
+  std::optional<std::string> published_password;
+  // The newest password, and the time until which the proxies load it or drop its predecessor.
+  std::string next_password;
+  std::chrono::nanoseconds password_loads_until{0};
+
   // The last answer of the import's pod.
   kube::Json import_progress;
   std::chrono::nanoseconds next_import_look{0};

@@ -36,6 +36,8 @@ Outcome RestoreData(Scope& scope);
 Outcome KeepPassword(Scope& scope);
 Outcome ApplyProxies(Scope& scope);
 Outcome ApplyConnection(Scope& scope);
+// Publishes a changed password once the proxies have had time to load it.
+Outcome ChangePassword(Scope& scope);
 // Grows volumes to the size in the spec, and then makes their StatefulSet anew with that size.
 Outcome GrowVolumes(Scope& scope);
 // Waits for the pods of a hibernating cluster to go.
@@ -138,6 +140,7 @@ inline constexpr Task kTasks[] = {
     {"password", KeepPassword, {"finalizer"}},
     {"proxies", ApplyProxies, {"password", "image"}},
     {"connection", ApplyConnection, {"password"}},
+    {"publish", ChangePassword, {"connection"}, Concern::kTuning, true},
     {"volumes", GrowVolumes, {"finalizer"}},
     {"hibernate", Hibernate, {"finalizer"}},
     {"stuck", RenewStuckPods, {"finalizer", "claims", "image"}, Concern::kHealth, true},
