@@ -26,7 +26,8 @@ BackupPods ParseBackupPods(const kube::Json& spec) {
           .resources = object("/resources"),
           .pod_template = object("/podTemplate"),
           .scratch_size = TextAt(spec, "/scratch/size"),
-          .scratch_class = TextAt(spec, "/scratch/className")};
+          .scratch_class = TextAt(spec, "/scratch/className"),
+          .any_architecture = kube::At<bool>(spec, "/anyArchitecture", false)};
 }
 
 namespace {
@@ -63,8 +64,7 @@ std::optional<Restore> ParseRestore(const kube::Json& spec) {
                   .backup = kube::TextAt(spec, "/backup"),
                   .time = kube::TextAt(spec, "/time"),
                   .allow_stale = kube::At<bool>(spec, "/allowStale", false),
-                  .allow_mismatch = kube::At<bool>(spec, "/allowMismatch", false),
-                  .any_architecture = kube::At<bool>(spec, "/anyArchitecture", false)};
+                  .allow_mismatch = kube::At<bool>(spec, "/allowMismatch", false)};
   if (!restore.pods.store.IsSet()) return std::nullopt;
   return restore;
 }

@@ -38,6 +38,7 @@ struct BackupPods {
   kube::Json pod_template = kube::Json::object();
   std::string scratch_size;  // empty: the node's disk
   std::string scratch_class;
+  bool any_architecture = false;  // the log may be replayed on another kind of processor
 };
 
 struct Backup {
@@ -57,7 +58,6 @@ struct Restore {
   std::string time;
   bool allow_stale = false;
   bool allow_mismatch = false;
-  bool any_architecture = false;
 
   // The part of the choice that never changes. A rule of the CRD builds the same text.
   std::string Source() const { return cluster_id + "/" + backup + "/" + time; }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "absl/strings/numbers.h"
 #include "absl/time/time.h"
 #include "pkg/base/status.h"
 
@@ -29,18 +30,30 @@ Servers ParseServers(const Json& spec, const std::string& default_size) {
   return {.replicas = At<int>(spec, "/replicas", 3),
           .storage_size = At<std::string>(spec, "/storage/size", default_size),
           .storage_class = TextAt(spec, "/storage/className"),
+          .storage_annotations = ObjectAt(spec, "/storage/annotations"),
           .resources = ObjectAt(spec, "/resources"),
           .pods = ParsePods(spec)};
 }
 
+Json ServiceFields(const Json& service) {
+  Json fields = Json::object();
+  for (const char* name :
+       {"loadBalancerSourceRanges", "loadBalancerClass", "ipFamilyPolicy", "ipFamilies",
+        "externalTrafficPolicy", "internalTrafficPolicy", "trafficDistribution"}) {
+    if (service.contains(name) && !service[name].empty()) fields[name] = service[name];
+  }
+  return fields;
+}
+
 Proxies ParseProxies(const Json& spec) {
   return {.replicas = At<int>(spec, "/replicas", 2),
+          .max_unavailable = At<int>(spec, "/maxUnavailable", 0),
           .resources = ObjectAt(spec, "/resources"),
           .pods = ParsePods(spec),
           .service_type = At<std::string>(spec, "/service/type", "ClusterIP"),
           .service_annotations = ObjectAt(spec, "/service/annotations"),
           .node_port = At<int>(spec, "/service/nodePort", 0),
-          .source_ranges = PartAt(spec, "/service/loadBalancerSourceRanges")};
+          .service_fields = ServiceFields(PartAt(spec, "/service"))};
 }
 
 NetworkPolicy ParseNetworkPolicy(const Json& spec) {
@@ -104,6 +117,23 @@ absl::Status ParseTls(const Json& object, Tls* tls) {
   return absl::OkStatus();
 }
 
+Placement ParsePlacement(const std::string& text) {
+  if (text == "Zones") return Placement::kZones;
+  return text == "Nodes" ? Placement::kNodes : Placement::kPreferred;
+}
+
+void ParseArchitectures(Cluster* cluster) {
+  for (const PodTemplate* pods : {&cluster->pods, &cluster->shard.pods}) {
+    const Json& selector = PartAt(pods->spec, "/nodeSelector");
+    if (selector.contains(kArchitectureLabel))
+      cluster->architecture = TextAt(selector[kArchitectureLabel], "");
+  }
+  for (const auto& [key, name] : PartAt(cluster->status, "/architectures").items()) {
+    uint64_t gid = 0;
+    if (absl::SimpleAtoi(key, &gid)) cluster->architectures[gid] = TextAt(name, "");
+  }
+}
+
 void ParseMetadata(const Json& object, Cluster* cluster) {
   cluster->name = kube::NameOf(object);
   cluster->ns = kube::NamespaceOf(object);
@@ -118,6 +148,11 @@ void ParseMetadata(const Json& object, Cluster* cluster) {
 }
 
 }  // namespace
+
+bool Cluster::HasOtherArchitecture(uint64_t gid) const {
+  return !architecture.empty() && architectures.contains(gid) &&
+         architectures.at(gid) != architecture;
+}
 
 absl::StatusOr<Cluster> ParseCluster(const Json& object) {
   Cluster cluster;
@@ -159,12 +194,15 @@ absl::StatusOr<Cluster> ParseCluster(const Json& object) {
   cluster.rescue = ParseRescue(spec);
   KDB_RETURN_IF_ERROR(ParseDelay(spec, &cluster));
   cluster.move_members = At<bool>(spec, "/moveMembers", false);
+  cluster.placement = ParsePlacement(TextAt(spec, "/placement"));
+  cluster.unhealthy_eviction = TextAt(spec, "/unhealthyPodEvictionPolicy");
   cluster.hibernate = At<bool>(spec, "/hibernate", false);
   cluster.paused = At<bool>(spec, "/paused", false);
   cluster.delete_data = TextAt(spec, "/deletionPolicy") == "Delete";
   cluster.cluster_id = TextAt(object, "/status/clusterID");
   cluster.scaling = TextAt(object, "/status/scaling/reason");
   cluster.status = ObjectAt(object, "/status");
+  ParseArchitectures(&cluster);
   return cluster;
 }
 

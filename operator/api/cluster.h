@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -22,6 +23,10 @@ using kube::Json;
 inline constexpr char kFinalizer[] = "kdb.eraft.io/cluster";
 inline constexpr char kPasswordKey[] = "password";
 inline constexpr char kGroupLabel[] = "kdb.eraft.io/group";
+inline constexpr char kArchitectureLabel[] = "kubernetes.io/arch";
+
+// Says whether a group's members must be on different nodes or in different zones.
+enum class Placement { kPreferred, kNodes, kZones };
 
 // The user's additions to pods.
 struct PodTemplate {
@@ -35,18 +40,20 @@ struct Servers {
   int replicas = 3;
   std::string storage_size;
   std::string storage_class;  // empty: the default one
+  Json storage_annotations = Json::object();
   Json resources = Json::object();
   PodTemplate pods;
 };
 
 struct Proxies {
   int replicas = 2;
+  int max_unavailable = 0;  // in a rolling restart
   Json resources = Json::object();
   PodTemplate pods;
   std::string service_type = "ClusterIP";
   Json service_annotations = Json::object();
-  int node_port = 0;  // 0: Kubernetes picks one
-  Json source_ranges;
+  int node_port = 0;                     // 0: Kubernetes picks one
+  Json service_fields = Json::object();  // these go into the spec of the Service unchanged
 };
 
 struct NetworkPolicy {
@@ -79,7 +86,8 @@ struct Cluster {
   bool allow_cross_group = false;
   bool balance_leaders = true;
   Sharing sharing;
-  Servers shard;  // each of them
+  Servers shard;             // each of them
+  std::string architecture;  // in the nodeSelector of the shard groups; empty: none
   Proxies proxy;
   bool auth = true;
   std::string auth_secret;   // the user's; empty: NAME-auth, which the operator makes
@@ -97,18 +105,23 @@ struct Cluster {
   Rescue rescue;
   std::optional<std::chrono::milliseconds> replacement_delay;  // nothing: never replace
   bool move_members = false;                                   // to other volumes or nodes
+  Placement placement = Placement::kPreferred;
+  std::string unhealthy_eviction;  // the policy of the budgets; empty: Kubernetes's default
   bool hibernate = false;
   bool paused = false;
   bool delete_data = false;  // with the cluster
 
   std::string cluster_id;  // of the status
   std::string scaling;     // the reason of status.scaling; empty: the status has none
+  std::map<uint64_t, std::string> architectures;  // of the shard groups, as the status has them
   Json status;
 
   Platform platform;  // the caller of ParseCluster sets it
   PodTls pod_tls;     // of the pod templates; a task sets it
 
   const Servers& ServersOf(uint64_t gid) const { return gid == 0 ? meta : shard; }
+  // A shard group cannot change its architecture, so a new group must replace such a group.
+  bool HasOtherArchitecture(uint64_t gid) const;
   int ProxiesWanted() const { return hibernate ? 0 : proxy.replicas; }
   std::string PasswordSecret() const { return auth_secret.empty() ? name + "-auth" : auth_secret; }
 };

@@ -84,10 +84,21 @@ Outcome AwaitPods(const Scope& scope) {
       {kube::kDeployment, resources::ProxyName(scope.cluster), std::to_string(ready)});
 }
 
+// A rolling restart starts a new proxy first, although only an old proxy's place may be left.
+bool ExtraProxyLacksRoom(const Scope& scope, const tasks::Problem& cause) {
+  const api::Proxies& proxy = scope.cluster.proxy;
+  return (cause.reason == "Unschedulable" || cause.reason == "QuotaExceeded") &&
+         cause.message.find(resources::ProxyName(scope.cluster) + "-") != std::string::npos &&
+         proxy.max_unavailable == 0 && ReadyProxies(scope) >= proxy.replicas;
+}
+
 std::optional<tasks::Problem> FindCause(const Scope& scope) {
   tasks::Gids needed = scope.VitalGroups();
   std::erase_if(needed, [&](uint64_t gid) { return scope.outage.IsGivenUp(gid); });
   std::optional<tasks::Problem> cause = tasks::FindObstacle(scope, needed);
+  if (cause && ExtraProxyLacksRoom(scope, *cause)) {
+    cause->message += ". To let an old proxy make room, set spec.proxy.maxUnavailable to 1";
+  }
   return cause ? cause : FindFullDisk(scope);
 }
 
@@ -214,6 +225,16 @@ Condition Progressing(const Scope& scope, const Outcome& outcome, const Outcome&
   if (std::string_view(ready.status) == "True")
     return {"False", "Done", "the cluster matches its spec"};
   return {"True", ready.reason, "waiting for pods"};
+}
+
+Condition SourcePaused(const kube::Json& progress) {
+  const std::string phase = kube::TextAt(progress, "/phase");
+  const std::string message = kube::TextAt(progress, "/message");
+  if (phase == "Pausing" || phase == "ClientsMayMove") return {"True", "Cutover", message};
+  if (phase != "Unknown")
+    return {"False", "NotPaused", "the import does not pause the source's writes"};
+  return {kube::At<bool>(progress, "/cutoverStarted", false) ? "Unknown" : "False",
+          "ImportUnreadable", message};
 }
 
 std::string RestoreCaveat(const kube::Json& restored) {

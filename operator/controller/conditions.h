@@ -36,6 +36,8 @@ Condition Available(const tasks::Scope& scope, const tasks::Outcome& outcome);
 Condition Progressing(const tasks::Scope& scope, const tasks::Outcome& outcome,
                       const tasks::Outcome& scaling, const Condition& ready);
 Condition FaultTolerant(const tasks::Scope& scope);
+// `progress` is status.import.
+Condition SourcePaused(const kube::Json& progress);
 
 // Returns what users must know about this status.restored, or an empty string.
 std::string RestoreCaveat(const kube::Json& restored);

@@ -321,5 +321,29 @@ TEST_F(ImportTest, ValuesOfAFinishedImportStartNoneInANewCluster) {
   EXPECT_FALSE(Has(kube::kJob, kJob));
 }
 
+TEST_F(ImportTest, NoCutoverStartsWhileThePodCannotBeRead) {
+  RunImport();
+  Change(R"({"import": {"step": "Switch"}})");
+  EXPECT_EQ(Word(), "");
+  EXPECT_EQ(Condition("SourcePaused"), "False ImportUnreadable");
+  Report("caught-up");
+  EXPECT_EQ(Word(), "switch");
+  EXPECT_EQ(Condition("SourcePaused"), "False NotPaused");
+}
+
+TEST_F(ImportTest, ACutoverCanEndAlthoughThePodCannotBeReadAnyMore) {
+  RunImport();
+  Report("caught-up");
+  Change(R"({"import": {"step": "Switch"}})");
+  Report("pausing");
+  EXPECT_EQ(Condition("SourcePaused"), "True Cutover");
+  servers_.metrics.clear();
+  Rounds(1);
+  EXPECT_EQ(Condition("SourcePaused"), "Unknown ImportUnreadable");
+  EXPECT_EQ(Status()["import"]["cutoverStarted"], true);
+  Change(R"({"import": {"step": "Done"}})");
+  EXPECT_EQ(Word(), "done");
+}
+
 }  // namespace
 }  // namespace kdb::controller

@@ -182,6 +182,30 @@ void AddSharing(const Scope& scope, const tasks::Pass& pass, const std::string& 
     (*status)["balance"] = std::move(balance);
 }
 
+void AddImport(const Scope& scope, const std::string& now, Json* status) {
+  if (scope.import_status.is_null()) return;
+  (*status)["import"] = scope.import_status;
+  (*status)["conditions"].push_back(
+      ConditionJson(scope, "SourcePaused", SourcePaused(scope.import_status), now));
+}
+
+// Only a server that answers counts, because the image may not run on another server's node.
+void AddArchitectures(const Scope& scope, Json* status) {
+  auto known = scope.cluster.architectures;
+  for (const Server& server : scope.servers) {
+    const bool counts = server.Leads() || (server.status && !known.contains(server.gid));
+    const kube::Object pod = server.gid != 0 && counts ? scope.PodOf(server) : nullptr;
+    if (pod == nullptr) continue;
+    const auto node = scope.store.Get(kube::kNode, "", kube::TextAt(*pod, "/spec/nodeName"));
+    const std::string name = node == nullptr ? "" : kube::LabelOf(*node, api::kArchitectureLabel);
+    if (!name.empty()) known[server.gid] = name;
+  }
+  if (scope.catalog) {
+    for (const uint64_t gid : scope.catalog->retired()) known.erase(gid);
+  }
+  for (const auto& [gid, name] : known) (*status)["architectures"][std::to_string(gid)] = name;
+}
+
 void AddUpgrade(const Scope& scope, Json* status) {
   if (scope.versions.groups != 0) (*status)["featureVersion"] = scope.versions.groups;
   if (!scope.working_image.empty()) (*status)["workingImage"] = scope.working_image;
@@ -246,7 +270,8 @@ Json StatusOf(const Scope& scope, const tasks::Pass& pass, const std::string& no
   if (scope.catalog) status["groups"] = Groups(scope);
   if (Json outage = OutageStatus(scope); !outage.is_null()) status["outage"] = std::move(outage);
   if (Json rescue = RescueStatus(scope); !rescue.is_null()) status["rescue"] = std::move(rescue);
-  if (!scope.import_status.is_null()) status["import"] = scope.import_status;
+  AddArchitectures(scope, &status);
+  AddImport(scope, now, &status);
   AddBackups(scope, pass, now, &status);
   AddSharing(scope, pass, now, &status);
   AddUpgrade(scope, &status);

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/strings/str_replace.h"
+#include "operator/resources/backup_nodes.h"
 #include "operator/resources/names.h"
 #include "operator/resources/pods.h"
 #include "operator/resources/quantity.h"
@@ -186,6 +187,9 @@ Json BackupPod(const api::Cluster& cluster, const api::BackupPods& pods, const I
   for (const std::string& flag : run.flags) {
     spec["containers"][0]["args"].push_back(Unexpanded(flag));
   }
+  const bool replays = run.verb != "create" && run.verb != "archive" && run.verb != "import";
+  if (replays && pods.any_architecture)
+    spec["containers"][0]["args"].push_back("--any-architecture");
   if (run.role == api::kBackupRole) AddVariable("KDB_META", MetaSeed(cluster), &spec);
   AddVariable("KDB_CLUSTER", run.cluster_id, &spec);
   // An older image ignores the variable, but would refuse the flag.
@@ -207,7 +211,7 @@ Json BackupPod(const api::Cluster& cluster, const api::BackupPods& pods, const I
   }
   if (!run.role.empty()) AddCallerTls(cluster, run.role, &pod);
   AddUsersParts(cluster, pods, &pod);
-  const bool replays = run.verb != "create" && run.verb != "archive" && run.verb != "import";
+  ChooseBackupNodes(cluster, pods, run.verb, &pod["spec"]);
   if (pods.scratch_size.empty() && replays) {
     LimitScratch(cluster, &pod["spec"]["containers"][0]["resources"]);
   }
@@ -381,7 +385,6 @@ Desired RestoreJob(const api::Cluster& cluster, const api::Restore& restore,
   if (!restore.time.empty()) run.flags.push_back("--at=" + restore.time);
   if (restore.allow_stale) run.flags.emplace_back("--allow-stale");
   if (restore.allow_mismatch) run.flags.emplace_back("--allow-mismatch");
-  if (restore.any_architecture) run.flags.emplace_back("--any-architecture");
   Json job = JobTemplate(cluster, restore.pods, run);
   job["metadata"]["annotations"][kRequestAnnotation] = restore.Request().dump();
   return Owned(kube::kJob, cluster, RestoreName(cluster), Json::object(), job);

@@ -160,5 +160,39 @@ TEST_F(BackupObjectsTest, TheLongestNamesFit) {
   EXPECT_LE(kube::NameOf(RequestedBackup(cluster_, backup_, "id", request).object).size(), 63);
 }
 
+TEST_F(BackupObjectsTest, TheArchiveLeavesALostNodeEarlyUnlessItsOwnTemplateSaysOtherwise) {
+  const auto tolerations = [&] {
+    return ArchiveDeployment(cluster_, backup_, "id")
+        .object["spec"]["template"]["spec"]["tolerations"];
+  };
+  Parse(R"({"backup": {"store": {"url": "s3://b"}},
+      "podTemplate": {"spec": {"tolerations": [{"operator": "Exists"}]}}})");
+  EXPECT_EQ(tolerations().size(), 3u);
+  EXPECT_EQ(tolerations()[1]["tolerationSeconds"], 15);
+  backup_.pods.pod_template = kube::Json::parse(R"({"spec": {"tolerations": [
+      {"key": "node.kubernetes.io/unreachable", "tolerationSeconds": 99}]}})");
+  EXPECT_EQ(tolerations()[1]["tolerationSeconds"], 99);
+}
+
+TEST_F(BackupObjectsTest, JobsReplayOnTheArchitectureOfTheLog) {
+  Parse(R"({"backup": {"store": {"url": "s3://b"}}, "rescue": {"groups": [2]}})");
+  cluster_.architectures = {{1, "arm64"}, {2, "amd64"}};
+  EXPECT_EQ(VerifyPod()["spec"]["nodeSelector"][api::kArchitectureLabel], "arm64");
+  EXPECT_THAT(RescueJob(cluster_, "id", {3}).object.dump(), ::testing::HasSubstr("amd64"));
+  backup_.pods.store.claim = "vault";
+  EXPECT_FALSE(VerifyPod()["spec"].contains("nodeSelector"));
+  EXPECT_THAT(ArchiveDeployment(cluster_, backup_, "id").object.dump(),
+              ::testing::HasSubstr("arm64"));
+}
+
+TEST_F(BackupObjectsTest, AnyArchitectureFreesTheJobs) {
+  Parse(R"({"backup": {"store": {"url": "s3://b"}, "anyArchitecture": true}})");
+  cluster_.architectures = {{1, "arm64"}};
+  EXPECT_FALSE(VerifyPod()["spec"].contains("nodeSelector"));
+  EXPECT_EQ(ArgumentsOf(VerifyPod()).back(), "--any-architecture");
+  EXPECT_EQ(ArgumentsOf(RescueJob(cluster_, "id", {2}).object["spec"]["template"]).back(),
+            "--any-architecture");
+}
+
 }  // namespace
 }  // namespace kdb::resources

@@ -51,10 +51,12 @@ namespace {
 
 Desired Budget(const Cluster& cluster, const std::string& name, const std::string& component,
                uint64_t gid) {
+  Json spec{{"maxUnavailable", 1},
+            {"selector", {{"matchLabels", Selector(cluster, component, gid)}}}};
+  if (!cluster.unhealthy_eviction.empty())
+    spec["unhealthyPodEvictionPolicy"] = cluster.unhealthy_eviction;
   return Owned(kube::kDisruptionBudget, cluster, name, Labels(cluster, component, gid),
-               {{"spec",
-                 {{"maxUnavailable", 1},
-                  {"selector", {{"matchLabels", Selector(cluster, component, gid)}}}}}});
+               {{"spec", spec}});
 }
 
 // A service mesh guesses the protocol from a port's name. The port "grpc" also carries our frames.
@@ -72,12 +74,22 @@ Desired HeadlessService(const Cluster& cluster, const std::string& name,
   const Json port = component == "proxy"
                         ? ServicePort("admin", kAdminPort)
                         : ServicePort("grpc", component == "meta" ? kMetaPort : kKvPort);
+  Json selector = Selector(cluster, component, gid);
+  // The proxies have two Services, and some policies refuse two Services with one selector.
+  if (component == "proxy") selector[kManagerLabel] = kOperator;
   return Owned(kube::kService, cluster, name, Labels(cluster, component, gid),
                {{"spec",
                  {{"clusterIP", "None"},
                   {"publishNotReadyAddresses", true},
-                  {"selector", Selector(cluster, component, gid)},
+                  {"selector", selector},
                   {"ports", Json::array({port})}}}});
+}
+
+void AddUserAnnotations(const api::Servers& servers, Json* claim) {
+  if (servers.storage_annotations.empty()) return;
+  Json& annotations = (*claim)["metadata"]["annotations"];
+  annotations.update(servers.storage_annotations);
+  annotations[kUserAnnotations] = UserAnnotationsText(servers);
 }
 
 Json VolumeClaim(const Cluster& cluster, uint64_t gid, const std::optional<Storage>& other) {
@@ -85,6 +97,7 @@ Json VolumeClaim(const Cluster& cluster, uint64_t gid, const std::optional<Stora
   const Storage storage = other.value_or(Storage{servers.storage_class, servers.storage_size});
   Json claim = Kept(kube::kVolumeClaim, cluster, "data", Labels(cluster, ComponentOf(gid), gid));
   claim["metadata"].erase("namespace");
+  AddUserAnnotations(servers, &claim);
   claim["spec"] = {{"accessModes", {"ReadWriteOnce"}},
                    {"resources", {{"requests", {{"storage", storage.size}}}}}};
   if (storage.class_name.empty()) return claim;
@@ -114,15 +127,16 @@ Desired ServersSet(const Cluster& cluster, uint64_t gid, int pods,
 }
 
 Desired ProxyDeployment(const Cluster& cluster) {
-  return Owned(
-      kube::kDeployment, cluster, ProxyName(cluster), Labels(cluster, "proxy"),
-      {{"metadata", Stamped(cluster, "proxy")},
-       {"spec",
-        {{"replicas", cluster.ProxiesWanted()},
-         {"strategy",
-          {{"type", "RollingUpdate"}, {"rollingUpdate", {{"maxUnavailable", 0}, {"maxSurge", 1}}}}},
-         {"selector", {{"matchLabels", Selector(cluster, "proxy")}}},
-         {"template", ProxyPods(cluster)}}}});
+  return Owned(kube::kDeployment, cluster, ProxyName(cluster), Labels(cluster, "proxy"),
+               {{"metadata", Stamped(cluster, "proxy")},
+                {"spec",
+                 {{"replicas", cluster.ProxiesWanted()},
+                  {"strategy",
+                   {{"type", "RollingUpdate"},
+                    {"rollingUpdate",
+                     {{"maxUnavailable", cluster.proxy.max_unavailable}, {"maxSurge", 1}}}}},
+                  {"selector", {{"matchLabels", Selector(cluster, "proxy")}}},
+                  {"template", ProxyPods(cluster)}}}});
 }
 
 Desired ProxyService(const Cluster& cluster) {
@@ -138,7 +152,7 @@ Desired ProxyService(const Cluster& cluster) {
   }
   Json& spec = service.object["spec"];
   if (proxy.node_port != 0) spec["ports"][0]["nodePort"] = proxy.node_port;
-  if (!proxy.source_ranges.empty()) spec["loadBalancerSourceRanges"] = proxy.source_ranges;
+  spec.update(proxy.service_fields);
   return service;
 }
 
@@ -183,6 +197,10 @@ Json SecretData(const Json& texts) {
 
 }  // namespace
 
+std::string UserAnnotationsText(const api::Servers& servers) {
+  return servers.storage_annotations.empty() ? "" : servers.storage_annotations.dump();
+}
+
 std::vector<Desired> ServerObjects(const Cluster& cluster, uint64_t gid, int pods,
                                    const std::optional<Storage>& storage) {
   const std::string name = ServersName(cluster, gid);
@@ -197,8 +215,8 @@ Desired ShardsService(const Cluster& cluster) {
 // A new proxy gets the catalog from any kv server while meta is down.
 std::vector<Desired> ProxyObjects(const Cluster& cluster) {
   return {ProxyService(cluster), ProxyDeployment(cluster),
-          Budget(cluster, ProxyName(cluster), "proxy", 0),
-          HeadlessService(cluster, ProxiesName(cluster), "proxy", 0), ShardsService(cluster)};
+          Budget(cluster, ProxyName(cluster), "proxy", 0), ShardsService(cluster),
+          HeadlessService(cluster, ProxiesName(cluster), "proxy", 0)};
 }
 
 Desired NetworkPolicy(const Cluster& cluster) {
@@ -314,6 +332,9 @@ Files FilesOf(const Json& secret) {
 Desired KeptMetadata(const Cluster& cluster, const kube::Kind& kind, const Json& object) {
   Json metadata_only = Kept(kind, cluster, kube::NameOf(object), cluster.common_labels);
   metadata_only["metadata"]["uid"] = kube::UidOf(object);
+  const std::string component = kube::LabelOf(object, kComponentLabel);
+  if (component == "meta") AddUserAnnotations(cluster.meta, &metadata_only);
+  if (component == "shard") AddUserAnnotations(cluster.shard, &metadata_only);
   return {kind, std::move(metadata_only)};
 }
 

@@ -15,6 +15,11 @@ namespace kdb::resources {
 // The annotation of a claim that has the class which the spec named when the claim was made.
 inline constexpr char kClassAnnotation[] = "kdb.eraft.io/class";
 
+// The annotation of a PVC that has the UserAnnotationsText with which it was created or updated.
+inline constexpr char kUserAnnotations[] = "kdb.eraft.io/annotations";
+// Returns storage.annotations as JSON, or an empty string if there are none.
+std::string UserAnnotationsText(const api::Servers& servers);
+
 struct Storage {
   std::string class_name;
   std::string size;

@@ -4,12 +4,14 @@
 #include <gtest/gtest.h>
 
 #include <map>
+#include <set>
 #include <sstream>
 
 #include "operator/resources/names.h"
 #include "operator/resources/pods.h"
 #include "operator/resources/quantity.h"
 #include "operator/resources/settings.h"
+#include "operator/resources/spread.h"
 #include "operator/resources/yaml_test.h"
 #include "pkg/testing/golden.h"
 
@@ -85,6 +87,78 @@ TEST(ObjectsTest, AllOfThemBelongToTheCluster) {
       PasswordSecret(Clusters().at("defaults"), "x")["metadata"].contains("ownerReferences"));
   EXPECT_FALSE(
       Identity(Clusters().at("defaults"), "x", {})["metadata"].contains("ownerReferences"));
+}
+
+TEST(ObjectsTest, NoTwoServicesHaveOneSelector) {
+  std::set<std::string> selectors;
+  for (const Desired& desired : Objects(Clusters().at("defaults"))) {
+    if (desired.kind != kube::kService) continue;
+    EXPECT_TRUE(selectors.insert(desired.object["spec"]["selector"].dump()).second);
+  }
+}
+
+TEST(ObjectsTest, SettingsForCloudsReachTheirObjectsAndNoPod) {
+  const Cluster cluster = Parse(R"({"image": "i", "unhealthyPodEvictionPolicy": "AlwaysAllow",
+      "shards": {"storage": {"annotations": {"iops": "9"}}}, "placement": "Zones",
+      "proxy": {"maxUnavailable": 1, "service": {"loadBalancerClass": "a/b", "ipFamilies": ["IPv6"],
+        "ipFamilyPolicy": "PreferDualStack", "externalTrafficPolicy": "Local",
+        "internalTrafficPolicy": "Cluster", "trafficDistribution": "PreferClose"}}})");
+  std::vector<Desired> proxy = ProxyObjects(cluster), shard = ServerObjects(cluster, 1, 3);
+  EXPECT_EQ(cluster.proxy.service_fields.size(), 6u);
+  for (const auto& [name, value] : cluster.proxy.service_fields.items()) {
+    EXPECT_EQ(proxy[0].object["spec"][name], value);
+  }
+  EXPECT_EQ(proxy[1].object["spec"]["strategy"]["rollingUpdate"]["maxUnavailable"], 1);
+  EXPECT_EQ(proxy[2].object["spec"]["unhealthyPodEvictionPolicy"], "AlwaysAllow");
+  EXPECT_EQ(shard[2].object["spec"]["unhealthyPodEvictionPolicy"], "AlwaysAllow");
+  EXPECT_EQ(kube::AnnotationOf(shard[1].object["spec"]["volumeClaimTemplates"][0], "iops"), "9");
+  EXPECT_EQ(ServerPods(cluster, 1), ServerPods(Parse(R"({"image": "i"})"), 1));
+  EXPECT_EQ(ProxyPods(cluster), ProxyPods(Parse(R"({"image": "i"})")));
+}
+
+TEST(SpreadTest, TheSkewIsTheLargestMinority) {
+  const Cluster cluster = Parse(R"({"image": "i", "placement": "Zones"})");
+  Json pod = ServerPods(cluster, 2);
+  for (const int members : {3, 5}) {
+    SetSpread(cluster, 2, SpreadFor(cluster.placement, members), &pod);
+    EXPECT_EQ(SpreadOf(pod), SpreadFor(cluster.placement, members));
+    const Json wanted{{"topologyKey", kZoneLabel},
+                      {"whenUnsatisfiable", "DoNotSchedule"},
+                      {"maxSkew", members / 2},
+                      {"minDomains", members},
+                      {"labelSelector", {{"matchLabels", Selector(cluster, "shard", 2)}}}};
+    EXPECT_EQ(pod["spec"]["topologySpreadConstraints"], Json::array({wanted}));
+  }
+  SetSpread(cluster, 2, SpreadFor(cluster.placement, 1), &pod);
+  EXPECT_EQ(pod, ServerPods(cluster, 2));
+}
+
+TEST(SpreadTest, DisplacesOnlyTheUsersHardConstraintForItsKey) {
+  const Cluster cluster = Parse(R"({"image": "i", "placement": "Nodes",
+      "podTemplate": {"spec": {"topologySpreadConstraints": [
+        {"topologyKey": "kubernetes.io/hostname", "whenUnsatisfiable": "ScheduleAnyway"},
+        {"topologyKey": "kubernetes.io/hostname", "whenUnsatisfiable": "DoNotSchedule"}]}}})");
+  Json pod = ServerPods(cluster, 0);
+  SetSpread(cluster, 0, SpreadFor(cluster.placement, 3), &pod);
+  EXPECT_EQ(pod["spec"]["topologySpreadConstraints"].size(), 2u);
+  EXPECT_EQ(pod["spec"]["topologySpreadConstraints"][1]["minDomains"], 3);
+  SetSpread(cluster, 0, {}, &pod);
+  EXPECT_EQ(pod, ServerPods(cluster, 0));
+}
+
+TEST(PodsTest, ANewGroupFollowsTheOthersUnlessTheirArchitecturesDiffer) {
+  Cluster cluster = Clusters().at("defaults");
+  const auto follows = [&] {
+    return ServerPods(cluster, 3)["spec"]["affinity"]["podAffinity"].dump().find(
+               api::kGroupLabel) == std::string::npos;
+  };
+  EXPECT_TRUE(follows());
+  cluster.architectures = {{1, "amd64"}, {2, "arm64"}};
+  EXPECT_FALSE(follows());
+  cluster.architectures.erase(2);
+  EXPECT_TRUE(follows());
+  cluster.architecture = "arm64";
+  EXPECT_FALSE(follows());
 }
 
 TEST(PodsTest, RequestsAndLimitsFollowEachOther) {
@@ -173,9 +247,9 @@ TEST(PodsTest, SizesGetASpellingOfThePreviousRelease) {
 TEST(PodsTest, OnlyAdaptedSettingsChangeTheStyle) {
   const Cluster cluster = Parse(R"({"image": "i", "config": {"meta": {"finalize-after": "never"},
       "kv": {"memtable": "8MB"}, "proxy": {"max-bulk": "8MiB"}}})");
-  EXPECT_EQ(TemplateStamp(cluster, "meta"), "2a-" + PodChecksum(cluster, "meta"));
-  EXPECT_EQ(TemplateStamp(cluster, "shard"), "2a-" + PodChecksum(cluster, "shard"));
-  EXPECT_EQ(TemplateStamp(cluster, "proxy"), "2-" + PodChecksum(cluster, "proxy"));
+  EXPECT_EQ(TemplateStamp(cluster, "meta"), "3a-" + PodChecksum(cluster, "meta"));
+  EXPECT_EQ(TemplateStamp(cluster, "shard"), "3a-" + PodChecksum(cluster, "shard"));
+  EXPECT_EQ(TemplateStamp(cluster, "proxy"), "3-" + PodChecksum(cluster, "proxy"));
 }
 
 TEST(NamesTest, ReadsTheOrdinalOfItsOwnPodsOnly) {

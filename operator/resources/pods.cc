@@ -18,7 +18,7 @@ using kube::Json;
 
 // Raise it with every change of the templates that an existing spec gets, here or in tls.cc.
 // Otherwise the new operator restarts all pods.
-constexpr int kStyle = 2;
+constexpr int kStyle = 3;
 // Marks a template whose settings SettingsForPod has changed. An operator with another style keeps
 // such a template, also after a rollback of the operator.
 constexpr char kAdaptedSettingsStyle[] = "a";
@@ -30,6 +30,7 @@ constexpr char kSettingsAnnotation[] = "kdb.eraft.io/settings";
 constexpr char kSettingsFile[] = "settings.yaml";
 constexpr char kSettingsDir[] = "/etc/eraftkdb";
 constexpr char kPasswordDir[] = "/etc/eraftkdb-auth";
+constexpr char kPublishedDir[] = "/etc/eraftkdb-published";
 // A server that replays a long log is started, not stuck.
 constexpr int kStartupProbes = 1800;
 
@@ -82,24 +83,31 @@ Json Container(const api::Cluster& cluster, const std::string& name, const std::
   return container;
 }
 
-// Prefers other nodes and other zones. A hard rule would strand a pod whose volume is local to a
-// node, and the scheduler ignores a soft spread constraint on nodes that have no zone.
+// Prefers other nodes and other zones. The scheduler would ignore a soft spread constraint on nodes
+// that have no zone. Karpenter gives up the heaviest preference first, which must not be the nodes.
 Json Apart(const Json& selector, bool per_revision) {
   Json preferences = Json::array();
-  for (const char* key : {"kubernetes.io/hostname", kZoneLabel}) {
+  for (const auto& [key, weight] :
+       {std::pair("kubernetes.io/hostname", 50), std::pair(kZoneLabel, 100)}) {
     Json term{{"topologyKey", key}, {"labelSelector", {{"matchLabels", selector}}}};
     // Old proxies are about to go: they must not push the new ones together.
     if (per_revision) term["matchLabelKeys"] = Json::array({"pod-template-hash"});
-    preferences.push_back({{"weight", 100}, {"podAffinityTerm", std::move(term)}});
+    preferences.push_back({{"weight", weight}, {"podAffinityTerm", std::move(term)}});
   }
   return {{"preferredDuringSchedulingIgnoredDuringExecution", std::move(preferences)}};
 }
 
-// INCRBYFLOAT's results depend on the processor's architecture: a group has one.
-Json OneArchitecture(const Json& selector) {
+// INCRBYFLOAT's results depend on the processor's architecture, so a group has only one. A new
+// group follows the other groups, because one Job replays the logs of all groups.
+Json OneArchitecture(const api::Cluster& cluster, uint64_t gid) {
+  const auto& known = cluster.architectures;
+  const bool mixed = std::ranges::any_of(
+      known, [&](const auto& group) { return group.second != known.begin()->second; });
+  const bool follows = !known.contains(gid) && cluster.architecture.empty() && !mixed;
+  const Json selector = Selector(cluster, "shard", follows ? 0 : gid);
   return {{"podAffinity",
            {{"requiredDuringSchedulingIgnoredDuringExecution",
-             {{{"topologyKey", "kubernetes.io/arch"},
+             {{{"topologyKey", api::kArchitectureLabel},
                {"labelSelector", {{"matchLabels", selector}}}}}}}}};
 }
 
@@ -122,6 +130,18 @@ Json PasswordVolume(const api::Cluster& cluster) {
   const Json file{{"key", cluster.auth_key}, {"path", "password"}};
   return {{"name", "password"},
           {"secret", {{"secretName", cluster.PasswordSecret()}, {"items", Json::array({file})}}}};
+}
+
+// Proxies accept the password that applications read, also after that password has left its Secret.
+void AddPublishedPassword(const api::Cluster& cluster, Json* container, Json* volumes) {
+  const Json file{{"key", api::kPasswordKey}, {"path", "password"}};
+  const Json secret{
+      {"secretName", ConnectionName(cluster)}, {"optional", true}, {"items", Json::array({file})}};
+  volumes->push_back({{"name", "kdb-published"}, {"secret", secret}});
+  (*container)["volumeMounts"].push_back(
+      {{"name", "kdb-published"}, {"mountPath", kPublishedDir}, {"readOnly", true}});
+  (*container)["env"].push_back(
+      {{"name", "KDB_EXTRA_PASSWORD_FILE"}, {"value", fmt::format("{}/password", kPublishedDir)}});
 }
 
 Json Template(const api::Cluster& cluster, const std::string& name, uint64_t gid, Json spec) {
@@ -193,8 +213,14 @@ Json ServerPods(const api::Cluster& cluster, uint64_t gid) {
   Json spec{{"containers", {std::move(container)}},
             {"terminationGracePeriodSeconds", 60},
             {"volumes", Json::array({SettingsVolume()})}};
-  if (!meta) spec["affinity"] = OneArchitecture(Selector(cluster, component, gid));
-  return Template(cluster, component, gid, std::move(spec));
+  if (!meta) spec["affinity"] = OneArchitecture(cluster, gid);
+  Json pod = Template(cluster, component, gid, std::move(spec));
+  // The stamp leaves this out, because the group's pods run on that architecture already.
+  if (cluster.architectures.contains(gid)) {
+    Overlay({{"nodeSelector", {{api::kArchitectureLabel, cluster.architectures.at(gid)}}}},
+            &pod["spec"]);
+  }
+  return pod;
 }
 
 Json ProxyPods(const api::Cluster& cluster) {
@@ -218,6 +244,7 @@ Json ProxyPods(const api::Cluster& cluster) {
     container["volumeMounts"].push_back(
         {{"name", "password"}, {"mountPath", kPasswordDir}, {"readOnly", true}});
     volumes.push_back(PasswordVolume(cluster));
+    AddPublishedPassword(cluster, &container, &volumes);
   }
   Json spec{{"containers", {std::move(container)}},
             {"terminationGracePeriodSeconds", 30},

@@ -48,8 +48,11 @@ UsedCommands WithCounted(UsedCommands used, const metapb::ListCrossSlotReply& se
 }
 
 bool NeedsCrossGroupCheck(const Scope& scope) {
-  return !scope.cluster.allow_cross_group && scope.cluster.shard_groups > 1 &&
-         SlotOwners(*scope.catalog).size() <= 1;
+  const Gids owners = SlotOwners(*scope.catalog);
+  if (scope.cluster.allow_cross_group || owners.size() > 1) return false;
+  // A single group shares the slots with its successor until the migration ends.
+  return scope.cluster.shard_groups > 1 ||
+         (!owners.empty() && scope.cluster.HasOtherArchitecture(*owners.begin()));
 }
 
 // The counts stay out of the message: they change all the time.

@@ -146,6 +146,7 @@ Roster RosterOf(const api::Cluster& cluster, const catalog::Catalog& catalog,
   const auto count = static_cast<size_t>(cluster.shard_groups);
   for (const Gids* candidates : {&staying, &leaving, &roster.waiting}) {
     for (uint64_t gid : *candidates) {
+      if (!roster.founding && cluster.HasOtherArchitecture(gid)) continue;
       if (roster.chosen.size() < count) roster.chosen.insert(gid);
     }
   }

@@ -33,6 +33,22 @@ Outcome DeleteUnusedSettings(Scope& scope) {
   return Done();
 }
 
+// Applying cannot remove the annotations that a PVC got from its StatefulSet's template.
+Outcome RemoveOldAnnotations(Scope& scope, const kube::Json& object,
+                             const resources::Desired& desired) {
+  const std::string given = kube::AnnotationOf(object, resources::kUserAnnotations);
+  if (given == kube::AnnotationOf(desired.object, resources::kUserAnnotations)) return Done();
+  kube::Json old = kube::Json::parse(given, nullptr, /*allow_exceptions=*/false);
+  if (!old.is_object()) return Done();
+  old[resources::kUserAnnotations] = given;
+  for (kube::Json& value : old) value = nullptr;
+  old.update(kube::PartAt(desired.object, "/metadata/annotations"));
+  const kube::Json patch{{"metadata", {{"annotations", old}}}};
+  const absl::Status status =
+      scope.api.Patch(desired.kind, scope.cluster.ns, kube::NameOf(object), patch).status();
+  return status.ok() ? Done() : Refused(desired, status);
+}
+
 }  // namespace
 
 Outcome TidyObjects(Scope& scope) {
@@ -40,7 +56,9 @@ Outcome TidyObjects(Scope& scope) {
   Outcome worst = DeleteUnusedSettings(scope);
   const auto mark = [&](const kube::Kind& kind, const kube::Object& object) {
     if (object == nullptr || kube::IsDeleting(*object)) return;
-    KeepWorse(ApplyMetadata(scope, resources::KeptMetadata(cluster, kind, *object)), &worst);
+    const resources::Desired desired = resources::KeptMetadata(cluster, kind, *object);
+    const Outcome removed = RemoveOldAnnotations(scope, *object, desired);
+    KeepWorse(removed.done() ? ApplyMetadata(scope, desired) : removed, &worst);
   };
   mark(kube::kSecret, scope.store.Get(kube::kSecret, cluster.ns, cluster.name + "-auth"));
   mark(kube::kSecret,

@@ -152,8 +152,10 @@ Outcome DeleteOutdatedImport(Scope& scope, const api::Import& spec, const kube::
 Outcome PassStepOn(Scope& scope, api::Import::Step step, const kube::Json& pod) {
   if (step == api::Import::Step::kFollow) return Done();
   const std::string word = step == api::Import::Step::kSwitch ? "switch" : "done";
-  const bool waits = kube::TextAt(scope.import_status, "/phase") ==
-                     (step == api::Import::Step::kSwitch ? "CaughtUp" : "ClientsMayMove");
+  const std::string phase = kube::TextAt(scope.import_status, "/phase");
+  // The cutover would pause the source, and the status could not say when clients may move.
+  if (step == api::Import::Step::kSwitch && phase == "Unknown") return Done();
+  const bool waits = phase == (step == api::Import::Step::kSwitch ? "CaughtUp" : "ClientsMayMove");
   const std::string reminder = std::to_string(scope.wall_millis / kImportReminderMillis);
   const bool reminds = waits && kube::AnnotationOf(pod, kImportReminderAnnotation) != reminder;
   if (!reminds && kube::AnnotationOf(pod, resources::kImportStepAnnotation) == word) return Done();

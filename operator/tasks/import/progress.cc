@@ -9,6 +9,7 @@
 
 #include "operator/resources/backup.h"
 #include "operator/resources/metrics_text.h"
+#include "operator/resources/names.h"
 #include "operator/tasks/jobs.h"
 #include "operator/tasks/nodes.h"
 #include "operator/tasks/pods.h"
@@ -52,7 +53,11 @@ kube::Json InPhase(const char* phase, const std::string& message) {
   return {{"phase", phase}, {"message", message}};
 }
 
-kube::Json ProgressIn(std::string_view metrics) {
+bool HasCutoverStarted(const kube::Json& pod) {
+  return !kube::AnnotationOf(pod, resources::kImportStepAnnotation).empty();
+}
+
+kube::Json ProgressIn(std::string_view metrics, const kube::Json& pod) {
   for (const ImportPhase& phase : kImportPhases) {
     if (ImportFigure(metrics, fmt::format("phase{{phase=\"{}\"}}", phase.label)) != 1) continue;
     kube::Json progress = InPhase(phase.name, phase.message);
@@ -65,14 +70,21 @@ kube::Json ProgressIn(std::string_view metrics) {
     if (phase.has_percent) add("percent", 100 * ImportFigure(metrics, "progress_ratio"));
     return progress;
   }
-  return InPhase("Unknown", "the Job's pod does not report its progress: read its log");
+  return InPhase("Unknown",
+                 fmt::format("the operator cannot read port {} of the pod {}: check the pod's log, "
+                             "and any network policy or service mesh. {}",
+                             resources::kAdminPort, kube::NameOf(pod),
+                             HasCutoverStarted(pod) ? "Once the log says that clients may move, "
+                                                      "move them and set spec.import.step to Done"
+                                                    : "No cutover starts meanwhile"));
 }
 
 kube::Json AskImporter(Scope& scope, const api::Import& spec, const kube::Json& pod) {
   Memory& memory = scope.memory;
   if (scope.now >= memory.next_import_look) {
     const bool follows = spec.step == api::Import::Step::kFollow;
-    memory.import_progress = ProgressIn(scope.database.Metrics(AdminAddress(pod)).value_or(""));
+    memory.import_progress =
+        ProgressIn(scope.database.Metrics(AdminAddress(pod)).value_or(""), pod);
     memory.next_import_look = scope.now + (follows ? kBetweenImportLooks : kBetweenLooksInSwitch);
   }
   return memory.import_progress;
@@ -150,6 +162,7 @@ Outcome ReadImport(Scope& scope) {
   const std::string phase = kube::TextAt(status, "/phase");
   status["from"] = spec.from;
   if (pod != nullptr) status["pod"] = kube::NameOf(*pod);
+  if (pod != nullptr && HasCutoverStarted(*pod)) status["cutoverStarted"] = true;
   const bool released = kube::At<bool>(before, "/clientsMayMove", false);
   if (released) status["pod"] = kube::TextAt(before, "/pod");
   if (released || phase == "ClientsMayMove" || phase == "Switched") status["clientsMayMove"] = true;
