@@ -142,6 +142,27 @@ tests:
       - {eval_time: 9m, expr: *firing}
       - {eval_time: 11m, expr: *firing, exp_samples: [{value: 1, labels: '{alertname="KdbClusterUnavailable", severity="critical", namespace="a", app_kubernetes_io_instance="my"}'}]}
 
+  - name: a majority shares a zone, and another cluster has one member
+    interval: 1m
+    input_series:
+      - {series: 'kdb_operator_leading{namespace="op"}', values: 1x30}
+      - {series: 'kdb_cluster_condition{namespace="op", cluster_namespace="a", cluster_name="my", type="FaultTolerant", status="False", reason="TooFewZones"}', values: 1x30}
+      - {series: 'kdb_cluster_condition{namespace="op", cluster_namespace="a", cluster_name="small", type="FaultTolerant", status="False", reason="SingleMember"}', values: 1x30}
+    promql_expr_test:
+      - {eval_time: 14m, expr: *firing}
+      - {eval_time: 17m, expr: *firing, exp_samples: [{value: 1, labels: '{alertname="KdbNotFaultTolerant", severity="warning", namespace="a", app_kubernetes_io_instance="my"}'}]}
+
+  - name: a cutover lasts, and its pod can no longer be read
+    interval: 1m
+    input_series:
+      - {series: 'kdb_operator_leading{namespace="op"}', values: 1x30}
+      - {series: 'kdb_cluster_condition{namespace="op", cluster_namespace="a", cluster_name="my", type="SourcePaused", status="True", reason="Cutover"}', values: 1x2 stale}
+      - {series: 'kdb_cluster_condition{namespace="op", cluster_namespace="a", cluster_name="my", type="SourcePaused", status="Unknown", reason="ImportUnreadable"}', values: _x3 1x20}
+      - {series: 'kdb_cluster_condition{namespace="op", cluster_namespace="a", cluster_name="early", type="SourcePaused", status="False", reason="ImportUnreadable"}', values: 1x30}
+    promql_expr_test:
+      - {eval_time: 4m, expr: *firing}
+      - {eval_time: 7m, expr: *firing, exp_samples: [{value: 1, labels: '{alertname="KdbImportSourcePaused", severity="critical", namespace="a", app_kubernetes_io_instance="my"}'}]}
+
   - name: a group leaves by a scale-in
     interval: 1m
     input_series:
@@ -352,6 +373,22 @@ tests:
       - {eval_time: 4m, expr: *firing}
       - {eval_time: 5m, expr: *firing, exp_samples: [{value: 1, labels: '{alertname="KdbClusterStalled", severity="warning", namespace="a", app_kubernetes_io_instance="my", reason="ImagePullFailed"}'}]}
       - {eval_time: 10m, expr: *firing}
+
+  - name: a member is sick, but not one that was slow for a moment
+    interval: 1m
+    input_series:
+      - {series: 'up{namespace="a", app_kubernetes_io_instance="my", pod="x"}', values: 1x30}
+      - {series: 'kdb_raft_sick{namespace="a", app_kubernetes_io_instance="my", pod="x", reason="slow"}', values: 0x9 1x5 0x14}
+      - {series: 'kdb_raft_sick{namespace="a", app_kubernetes_io_instance="my", pod="y", reason="cut off"}', values: 0x9 1 0x19}
+      - {series: 'kdb_raft_sick{namespace="a", app_kubernetes_io_instance="my", pod="z", reason="slow"}', values: 0x9 1 0x19}
+    promql_expr_test:
+      - {eval_time: 10m, expr: *firing}
+      - eval_time: 13m
+        expr: *firing
+        exp_samples:
+          - {value: 1, labels: '{alertname="KdbMemberSick", severity="warning", namespace="a", app_kubernetes_io_instance="my", pod="x", reason="slow"}'}
+          - {value: 1, labels: '{alertname="KdbMemberSick", severity="warning", namespace="a", app_kubernetes_io_instance="my", pod="y", reason="cut off"}'}
+      - {eval_time: 21m, expr: *firing}
 
   - name: a member lags, but not one that fetches a snapshot
     interval: 1m

@@ -223,6 +223,29 @@ groups:
           description: The message of the condition Stalled says what to do.
           runbook_url: docs/alerts.md#kdbclusterstalled
 
+      # A single replica is the user's choice, and pods that are down have their own alerts.
+      - alert: KdbNotFaultTolerant
+        expr: |
+          group by (namespace, app_kubernetes_io_instance) (
+            kdb:condition{type="FaultTolerant", status="False", reason!~"Single.*|.*Unavailable"}
+          )
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.app_kubernetes_io_instance }} would not survive the loss of one node or zone."
+          description: The message of the condition FaultTolerant names the group and the place.
+          runbook_url: docs/alerts.md#kdbnotfaulttolerant
+
+      - alert: KdbImportSourcePaused
+        expr: |
+          group by (namespace, app_kubernetes_io_instance) (kdb:condition{type="SourcePaused", status!="False"})
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.app_kubernetes_io_instance }}: the cutover of a live migration has not ended."
+          description: Clients that still use the source cannot write. Move the clients, and set spec.import.step to Done.
+          runbook_url: docs/alerts.md#kdbimportsourcepaused
+
       # Every meta server has the series. The range keeps the week running while all of them restart.
       - alert: KdbUpgradeNotFinalized
         expr: max by (namespace, app_kubernetes_io_instance) (max_over_time(kdb_meta_upgrade_rollback_possible[1h])) == 1
@@ -375,8 +398,20 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Syncs of {{ $labels.pod }} take longer than a second. Check its disk."
-          description: A leader with such a disk hands over leadership.
+          description: A leader with such a disk steps down if its followers are quicker.
           runbook_url: docs/alerts.md#kdbdiskslow
+
+      - alert: KdbMemberSick
+        # A sickness may come and go, and "cut off" lasts only a minute.
+        expr: |
+          (avg_over_time(kdb_raft_sick[5m]) > 0.25 or max_over_time(kdb_raft_sick{reason="cut off"}[5m]) == 1)
+          and on (namespace, app_kubernetes_io_instance) up
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.pod }} is {{ $labels.reason }}. Check its disk, CPU and network."
+          description: The member leads only while no healthy member can. kdbctl status gives the cause.
+          runbook_url: docs/alerts.md#kdbmembersick
 
       - alert: KdbClocksDiffer
         expr: kdb_clock_skew_seconds > 1
