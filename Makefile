@@ -250,7 +250,8 @@ faults: deps build  ## the full fault run on real processes (ROUNDS=100)
 
 chaos: deps build  ## MINUTES (3) of faults of every kind under load, judged by Porcupine: build/chaos/report.{md,json}; SEED=n
 	@cd e2e/chaos && CGO_ENABLED=0 go build -mod=readonly -o $(CURDIR)/build/kdb-chaos .
-	@build/kdb-chaos run --build build/release --dir build/chaos --judge --minutes $(MINUTES) $(if $(SEED),--seed $(SEED))
+	@build/kdb-chaos run --build build/release --dir build/chaos --judge --minutes $(MINUTES) $(if $(SEED),--seed $(SEED)) \
+	  $(if $(GRAY_EVERY),--gray-every $(GRAY_EVERY))
 
 upgrade-test:  ## a rolling upgrade under load from the programs in OLD=dir to NEW=dir (build/release/bin): build/upgrade/report.md
 	@test -n "$(OLD)" || { echo "OLD must name the directory with the earlier release's programs" >&2; exit 2; }

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"eraftkdb/e2e/chaos/history"
+	"eraftkdb/e2e/chaos/nemesis"
 	"eraftkdb/e2e/chaos/sandbox"
 )
 
@@ -53,6 +54,7 @@ func parse(args []string) (options, error) {
 	flags.StringVar(&o.old, "upgrade-from", "", "directory of an earlier release's programs: start with these, and upgrade to --binaries (default: bin in --build) instead of injecting faults")
 	flags.BoolVar(&o.onlyCommands, "only-commands", false, "only check that every write command has a form, and that every form succeeds")
 	minutes := flags.Float64("minutes", 3, "of the faults")
+	flags.DurationVar(&o.grayEvery, "gray-every", nemesis.GrayEvery, "add one gray fault of 30 s for each such period; 0 adds none")
 	flags.Int64Var(&o.seed, "seed", time.Now().UnixNano()%1e9, "of all choices")
 	flags.BoolVar(&o.loopback, "loopback", false, "without namespaces of its own: no partitions, no full disks")
 	flags.BoolVar(&o.judged, "judge", false, "fail when clients wait for longer than they may; for a machine that does nothing else")
@@ -63,6 +65,9 @@ func parse(args []string) (options, error) {
 	o.length = time.Duration(*minutes * float64(time.Minute))
 	if o.old != "" && o.onlyCommands {
 		return o, errors.New("--upgrade-from and --only-commands exclude each other")
+	}
+	if o.old != "" || o.onlyCommands {
+		o.grayEvery = 0
 	}
 	if o.binaries == "" && o.old != "" {
 		o.binaries = filepath.Join(o.build, "bin")

@@ -34,6 +34,7 @@ type options struct {
 	old                  string // the programs that an upgrade begins with; empty: the run injects faults
 	onlyCommands         bool
 	length               time.Duration
+	grayEvery            time.Duration // 0: no gray faults
 	seed                 int64
 	keep, loopback       bool
 	slowDisks            bool
@@ -133,12 +134,16 @@ func (r *run) prepare() error {
 		}
 	}
 	r.skips(network)
+	if r.grayEvery > 0 && (r.unconfined != "" || !r.slowDisks) {
+		r.skip("gray faults: they need namespaces, and the servers of power_off")
+		r.grayEvery = 0
+	}
 	release := cluster.Release{Binaries: r.binaries, Leases: r.seed%2 != 0}
 	if r.old != "" {
 		release = cluster.Release{Binaries: r.old, OpMemory: nemesis.MixedOpMemory}
 	}
 	r.cluster, err = cluster.New(cluster.Options{Release: release, Seed: r.seed, Ctl: r.ctl,
-		Dir: filepath.Join(r.dir, "cluster"), SmallDisks: r.unconfined == "", SlowDisks: r.slowDisks,
+		Dir: filepath.Join(r.dir, "cluster"), SmallDisks: r.unconfined == "", SlowDisks: r.slowDisks, Named: r.grayEvery > 0,
 		OnEnd: func(what string) { r.fail("%s", what) }}, network)
 	return err
 }
@@ -179,9 +184,12 @@ func (r *run) harm(ctx context.Context) {
 
 // rounds injects faults for the time that was asked for. It ends early at the first failure.
 func (r *run) rounds(ctx context.Context) {
-	deadline := time.Now().Add(r.length)
+	began := time.Now()
+	deadline := began.Add(r.length)
 	for ctx.Err() == nil && !r.failed() && time.Now().Before(deadline) {
 		if err := r.nemesis.Round(ctx, deadline); err != nil {
+			r.fail("%v", err)
+		} else if err := r.nemesis.Gray(ctx, nemesis.GrayDue(time.Since(began), r.length, r.grayEvery)); err != nil {
 			r.fail("%v", err)
 		}
 		r.say("operations: %s", report.Counts(r.load.Counts()))
@@ -306,6 +314,7 @@ func (r *run) measure() {
 	} else {
 		targets = append(targets, report.UpgradeTarget(r.upgraded), report.EqualTarget(r.compared))
 	}
+	targets = append(targets, report.GrayTargets(r.nemesis.Events, r.load)...)
 	if r.load.Transfers() {
 		targets = append(targets, report.TransfersTarget(r.load.History()))
 	}
@@ -366,6 +375,8 @@ func (r *run) rerun() string {
 		return "ctest --test-dir build/release -R process.chaos_commands"
 	case r.old != "":
 		return fmt.Sprintf("make upgrade-test OLD=%s NEW=%s SEED=%d", r.old, r.binaries, r.seed)
+	case r.grayEvery == 0:
+		return fmt.Sprintf("make chaos MINUTES=%g SEED=%d GRAY_EVERY=0", r.length.Minutes(), r.seed)
 	}
 	return fmt.Sprintf("make chaos MINUTES=%g SEED=%d", r.length.Minutes(), r.seed)
 }

@@ -6,6 +6,7 @@
 //   appends    fdatasync of segments in use: the log stays well formed and lacks its newest records
 //   early      the same, but one that comes 100 ms later does the work of all
 // While there is a file named stall-syncs in the data directory no sync of the raft log ends.
+// A file named stall-tables does the same to the reads and writes of RocksDB's tables.
 #include <unistd.h>
 
 #include <chrono>
@@ -40,10 +41,18 @@ bool IsRaftLog(std::string_view path) { return path.find("/log/") != path.npos; 
 // A segment that has its header, and so its name.
 bool IsSegmentInUse(std::string_view path) { return IsRaftLog(path) && path.ends_with(".wal"); }
 
-// A file whose fdatasync does nothing, or does it too late.
-class UnsyncedFile final : public File {
+bool IsTable(std::string_view path) { return path.ends_with(".sst") || path.ends_with(".blob"); }
+
+void AwaitRemoval(const std::string& path) {
+  while (::access(path.c_str(), F_OK) == 0) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(5));
+  }
+}
+
+// Passes every call on to another file.
+class WrappedFile : public File {
  public:
-  explicit UnsyncedFile(std::unique_ptr<File> file) : file_(std::move(file)) {}
+  explicit WrappedFile(std::unique_ptr<File> file) : file_(std::move(file)) {}
 
   absl::StatusOr<size_t> ReadAt(uint64_t offset, size_t n, char* out) const override {
     return file_->ReadAt(offset, n, out);
@@ -54,58 +63,74 @@ class UnsyncedFile final : public File {
   absl::Status Allocate(uint64_t size) override { return file_->Allocate(size); }
   absl::Status Truncate(uint64_t size) override { return file_->Truncate(size); }
   absl::StatusOr<uint64_t> Size() const override { return file_->Size(); }
-  absl::Status DataSync() override {
-    const steady_clock::time_point now = steady_clock::now();
-    if (LoseSyncs() != "early" || now - synced_at_ < kEarlyBy) return absl::OkStatus();
-    synced_at_ = now;
-    return file_->DataSync();
-  }
+  absl::Status DataSync() override { return file_->DataSync(); }
   absl::Status Sync() override { return file_->Sync(); }
   absl::Status Close() override { return file_->Close(); }
 
  private:
   const std::unique_ptr<File> file_;
+};
+
+// A file whose fdatasync does nothing, or does it too late.
+class UnsyncedFile final : public WrappedFile {
+ public:
+  using WrappedFile::WrappedFile;
+
+  absl::Status DataSync() override {
+    const steady_clock::time_point now = steady_clock::now();
+    if (LoseSyncs() != "early" || now - synced_at_ < kEarlyBy) return absl::OkStatus();
+    synced_at_ = now;
+    return WrappedFile::DataSync();
+  }
+
+ private:
   steady_clock::time_point synced_at_ = steady_clock::now();
 };
 
 // A file whose syncs take their time, and do not end as long as `stall` is there.
-class SlowFile final : public File {
+class SlowFile final : public WrappedFile {
  public:
   SlowFile(std::unique_ptr<File> file, std::string stall)
-      : file_(std::move(file)), stall_(std::move(stall)) {}
+      : WrappedFile(std::move(file)), stall_(std::move(stall)) {}
 
-  absl::StatusOr<size_t> ReadAt(uint64_t offset, size_t n, char* out) const override {
-    return file_->ReadAt(offset, n, out);
-  }
-  absl::Status WriteAt(uint64_t offset, std::string_view data) override {
-    return file_->WriteAt(offset, data);
-  }
-  absl::Status Allocate(uint64_t size) override { return file_->Allocate(size); }
-  absl::Status Truncate(uint64_t size) override { return file_->Truncate(size); }
-  absl::StatusOr<uint64_t> Size() const override { return file_->Size(); }
   absl::Status DataSync() override {
     Wait();
-    return file_->DataSync();
+    return WrappedFile::DataSync();
   }
   absl::Status Sync() override {
     Wait();
-    return file_->Sync();
+    return WrappedFile::Sync();
   }
-  absl::Status Close() override { return file_->Close(); }
 
  private:
   // What the sync is for reaches the disk only then.
   void Wait() {
     const uint64_t more = random_.Uniform(kLongestSyncUs - kShortestSyncUs);
     std::this_thread::sleep_for(microseconds(kShortestSyncUs + more));
-    while (::access(stall_.c_str(), F_OK) == 0) {
-      std::this_thread::sleep_for(std::chrono::milliseconds(5));
-    }
+    AwaitRemoval(stall_);
   }
 
-  const std::unique_ptr<File> file_;
   const std::string stall_;
   Random random_{SystemSeed()};
+};
+
+// Reads and writes of this file hang while the file `stall` exists.
+class TableFile final : public WrappedFile {
+ public:
+  TableFile(std::unique_ptr<File> file, std::string stall)
+      : WrappedFile(std::move(file)), stall_(std::move(stall)) {}
+
+  absl::StatusOr<size_t> ReadAt(uint64_t offset, size_t n, char* out) const override {
+    AwaitRemoval(stall_);
+    return WrappedFile::ReadAt(offset, n, out);
+  }
+  absl::Status WriteAt(uint64_t offset, std::string_view data) override {
+    AwaitRemoval(stall_);
+    return WrappedFile::WriteAt(offset, data);
+  }
+
+ private:
+  const std::string stall_;
 };
 
 // Owns the file system below as well.
@@ -113,13 +138,14 @@ class PowerOffDisk final : public FileSystem {
  public:
   // Files of which `loses` says true are UnsyncedFiles.
   PowerOffDisk(std::unique_ptr<FileSystem> base, std::unique_ptr<CrashFileSystem> fs,
-               bool (*loses)(std::string_view path), std::string stall)
-      : base_(std::move(base)), fs_(std::move(fs)), loses_(loses), stall_(std::move(stall)) {}
+               bool (*loses)(std::string_view path), std::string dir)
+      : base_(std::move(base)), fs_(std::move(fs)), loses_(loses), dir_(std::move(dir)) {}
 
   absl::StatusOr<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode) override {
     KDB_ASSIGN_OR_RETURN(std::unique_ptr<File> file, fs_->Open(path, mode));
     if (loses_(path)) return std::make_unique<UnsyncedFile>(std::move(file));
-    if (IsRaftLog(path)) return std::make_unique<SlowFile>(std::move(file), stall_);
+    if (IsRaftLog(path)) return std::make_unique<SlowFile>(std::move(file), dir_ + "/stall-syncs");
+    if (IsTable(path)) return std::make_unique<TableFile>(std::move(file), dir_ + "/stall-tables");
     return file;
   }
   absl::StatusOr<bool> Exists(const std::string& path) override { return fs_->Exists(path); }
@@ -148,7 +174,7 @@ class PowerOffDisk final : public FileSystem {
   const std::unique_ptr<FileSystem> base_;
   const std::unique_ptr<CrashFileSystem> fs_;  // uses base_
   bool (*const loses_)(std::string_view path);
-  const std::string stall_;
+  const std::string dir_;
 };
 
 bool Nothing(std::string_view /*path*/) { return false; }
@@ -164,8 +190,7 @@ absl::StatusOr<std::unique_ptr<FileSystem>> OpenDisk(const std::string& data_dir
   auto loses = mode == "fdatasync"                    ? IsRaftLog
                : mode == "appends" || mode == "early" ? IsSegmentInUse
                                                       : Nothing;
-  return std::make_unique<PowerOffDisk>(std::move(base), std::move(fs), loses,
-                                        data_dir + "/stall-syncs");
+  return std::make_unique<PowerOffDisk>(std::move(base), std::move(fs), loses, data_dir);
 }
 
 }  // namespace kdb::process

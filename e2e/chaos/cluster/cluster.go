@@ -53,6 +53,7 @@ type Options struct {
 	Dir        string // data and logs
 	SmallDisks bool   // a file system of its own for every kv: the program is inside package sandbox's namespaces
 	SlowDisks  bool   // the servers' disks can stall (e2e/harness/power_off_disk.cc)
+	Named      bool   // members know each other by host names; this needs the namespaces of package sandbox
 	OnEnd      func(string)
 }
 
@@ -77,6 +78,9 @@ func New(options Options, network Network) (*Cluster, error) {
 			LogPath: filepath.Join(options.Dir, "logs", name+".log"),
 			network: network, onEnd: options.OnEnd, release: options.Release,
 			random: rand.New(rand.NewSource(options.Seed*hosts + int64(host)))}
+		if options.Named && kind != Proxy {
+			s.Address = fmt.Sprintf("%s:%d", hostName(host), serverPort)
+		}
 		return s
 	}
 	for i := 1; i <= Members; i++ {
@@ -103,6 +107,11 @@ func (c *Cluster) prepare() error {
 	if err := os.MkdirAll(filepath.Join(c.Dir, "logs"), 0o755); err != nil {
 		return err
 	}
+	if c.Named {
+		if err := c.publishNames(); err != nil {
+			return err
+		}
+	}
 	if out, err := exec.Command(c.Ctl, "certs", "issue", c.certs("")).CombinedOutput(); err != nil {
 		return fmt.Errorf("kdbctl certs issue: %w: %s", err, out)
 	}
@@ -121,12 +130,25 @@ func (c *Cluster) prepare() error {
 	return nil
 }
 
+func hostName(host int) string { return namespace(host) + ".chaos.test" }
+
+func (c *Cluster) publishNames() error {
+	text := "127.0.0.1 localhost\n"
+	for host := 1; host <= hosts; host++ {
+		text += c.Network.Address(host) + " " + hostName(host) + "\n"
+	}
+	if err := sandbox.CoverFile("/etc/resolv.conf", "nameserver 127.0.0.1\n"); err != nil && !os.IsNotExist(err) {
+		return err
+	}
+	return sandbox.CoverFile("/etc/hosts", text)
+}
+
 // certs returns the directory with a role's files. All servers require mutual TLS.
 func (c *Cluster) certs(role string) string { return filepath.Join(c.Dir, "certs", role) }
 
 // flags are those that a server has at every start.
 func (c *Cluster) flags(s *Server) []string {
-	argv := []string{"--instance", s.Name, "--listen", s.Address,
+	argv := []string{"--instance", s.Name, "--listen", fmt.Sprintf("%s:%d", c.Network.Address(s.Host), serverPort),
 		"--admin-listen", s.Admin, "--tls-dir", c.certs(string(s.Kind))}
 	meta := strings.Join(c.addresses(Meta, 0), ",")
 	switch s.Kind {

@@ -40,7 +40,7 @@ const (
 
 // NewNamespaces makes hosts 1 to n.
 func NewNamespaces(n int) (*Namespaces, error) {
-	network := &Namespaces{wires: Wires{blocked: map[link]int{}, loss: map[int]int{}}}
+	network := &Namespaces{wires: Wires{blocked: map[link]int{}, loss: map[int]int{}, narrow: map[int]int{}}}
 	steps := [][]string{
 		{"ip", "link", "set", "lo", "up"},
 		{"ip", "link", "add", bridge, "type", "bridge"},
@@ -111,6 +111,7 @@ type Wires struct {
 	mu      sync.Mutex
 	blocked map[link]int
 	loss    map[int]int // percent of what the host receives
+	narrow  map[int]int // by receiver, the host whose large packets are lost
 }
 
 // Block drops all that goes from any host of `from` to any of `to`, the direction back excepted.
@@ -143,6 +144,14 @@ func (w *Wires) Lose(host, percent int) error {
 	return w.apply(host)
 }
 
+// LoseLarge drops the full-sized packets that a host receives from the host `from`, as a wrong MTU does. 0 ends that.
+func (w *Wires) LoseLarge(host, from int) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.narrow[host] = from
+	return w.apply(host)
+}
+
 // apply makes the host's rules those that are wanted, in one transaction. w.mu is held.
 func (w *Wires) apply(host int) error {
 	var sources []string
@@ -155,6 +164,9 @@ func (w *Wires) apply(host int) error {
 	text := fmt.Sprintf("flush chain %s input\n", rules)
 	if len(sources) > 0 {
 		text += fmt.Sprintf("add rule %s input ip saddr { %s } drop\n", rules, strings.Join(sources, ", "))
+	}
+	if from := w.narrow[host]; from > 0 {
+		text += fmt.Sprintf("add rule %s input ip saddr %s meta length > 1400 drop\n", rules, address(from))
 	}
 	if percent := w.loss[host]; percent > 0 {
 		text += fmt.Sprintf("add rule %s input iifname eth0 numgen random mod 100 < %d drop\n", rules, percent)

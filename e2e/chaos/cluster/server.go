@@ -203,6 +203,15 @@ func (s *Server) Leads() bool {
 	return valueOf(s.metrics(), "kdb_raft_is_leader") == 1
 }
 
+// Metric returns the value of a metric without labels.
+func (s *Server) Metric(name string) (float64, error) {
+	text := s.metrics()
+	if !strings.Contains(text, "\n"+name+" ") {
+		return 0, fmt.Errorf("%s does not show %s", s.Name, name)
+	}
+	return valueOf(text, name), nil
+}
+
 // metrics are empty when nobody answers.
 func (s *Server) metrics() string {
 	if status, text := s.get("/metrics"); status == http.StatusOK {

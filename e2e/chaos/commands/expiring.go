@@ -50,6 +50,11 @@ func (l *Load) WriteOneKey(ctx context.Context, group int) error {
 	return l.insist(ctx, "SET", l.keyIn(group, "every-second"), time.Now().Unix())
 }
 
+// WriteLargeValue writes 128 KiB to a key of the group.
+func (l *Load) WriteLargeValue(ctx context.Context, group int) error {
+	return l.insist(ctx, "SET", l.keyIn(group, "large-value"), strings.Repeat("v", 128<<10))
+}
+
 func (l *Load) tagOf(group int) string { return l.places[2*(group-1)].tag }
 
 func (l *Load) keyIn(group int, name string) string { return "{" + l.tagOf(group) + "}" + name }

@@ -30,6 +30,15 @@ func Delay(env *Env) Fault {
 	return newBadWire(env, "packet delay", env.Wires.Delay, 10+env.Random.Intn(191))
 }
 
+// LargePacketsLost is an MTU black hole from a leader to its followers. Heartbeats pass, and large entries do not.
+func LargePacketsLost(env *Env) Fault {
+	leader := env.leader()
+	if env.Wires == nil || leader == nil {
+		return nil
+	}
+	return badWire{"large packets of a leader lost", env.Wires.LoseLarge, leader.Host, env.Cluster.Of(cluster.KV, leader.Group)}
+}
+
 func newBadWire(env *Env, kind string, set func(host, amount int) error, amount int) Fault {
 	some := env.shuffled(env.Cluster.Servers)[:1+env.Random.Intn(3)]
 	if !env.free(some...) {

@@ -25,6 +25,9 @@ type Planned interface{ Planned() }
 // Filling is implemented by what leaves no room on disks: clients are told so.
 type Filling interface{ Fills() }
 
+// Checked is implemented by a gray fault that demands more than a rate of writes. Check is called just before Heal.
+type Checked interface{ Check() error }
+
 // Maker chooses the victims of a fault among `env`'s free servers; nil: it cannot be done now.
 type Maker func(env *Env) Fault
 

@@ -2,6 +2,7 @@ package faults
 
 import (
 	"context"
+	"fmt"
 
 	"eraftkdb/e2e/chaos/cluster"
 )
@@ -56,6 +57,29 @@ func LeaderWithProxy(env *Env) Fault {
 	these, rest := hosts(victims...), hosts(others(env.Cluster, victims...)...)
 	return partition{kind: "leader and a proxy cut off together", wires: env.Wires, victims: victims,
 		blocked: []direction{{these, rest}, {rest, these}}}
+}
+
+// proxyCut separates one proxy from one leader. Both still reach all other servers.
+type proxyCut struct {
+	partition
+	proxy, leader *cluster.Server
+}
+
+// ProxyCut must make the proxy leave the Service.
+func ProxyCut(env *Env) Fault {
+	leader, proxy := env.leader(), env.shuffled(env.Cluster.Of(cluster.Proxy, 0))[0]
+	if env.Wires == nil || leader == nil || !env.free(proxy) {
+		return nil
+	}
+	blocked := []direction{{hosts(proxy), hosts(leader)}, {hosts(leader), hosts(proxy)}}
+	return proxyCut{partition{"proxy cut off from a leader", env.Wires, []*cluster.Server{leader, proxy}, blocked}, proxy, leader}
+}
+
+func (p proxyCut) Check() error {
+	if p.leader.Leads() && p.proxy.Ready() {
+		return fmt.Errorf("%s is still ready", p.proxy.Name)
+	}
+	return nil
 }
 
 // DeafLeader sends, but does not hear.

@@ -41,19 +41,23 @@ type Event struct {
 	Alone   bool          // nothing else went wrong meanwhile
 	Planned bool          // and clients may not notice it
 	Quiet   bool          // clients sent no writes, so there is no gap to measure
+	Gray    bool          // the fault lasted for GrayHold, and is judged by the rate of writes meanwhile
+	Wrong   string        // the error of a gray fault's own check; else empty
 	Voted   time.Duration // since its begin a new member votes; 0: none came
 	Refused string        // why it did not happen; else empty
 }
 
 // Nemesis is not thread-safe.
 type Nemesis struct {
-	cluster *cluster.Cluster
-	load    *workload.Load
-	writer  Writer
-	env     *faults.Env
-	say     func(format string, args ...interface{})
-	rounds  int
-	turn    int // in the rotation of measured faults
+	cluster   *cluster.Cluster
+	load      *workload.Load
+	writer    Writer
+	env       *faults.Env
+	say       func(format string, args ...interface{})
+	rounds    int
+	turn      int // in the rotation of measured faults
+	grays     int // gray faults so far
+	grayOrder []int
 
 	Events     []Event
 	Recoveries []time.Duration // from the last heal to a write in every group

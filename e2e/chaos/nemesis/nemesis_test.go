@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"time"
 
 	"eraftkdb/e2e/chaos/cluster"
 	"eraftkdb/e2e/chaos/faults"
@@ -35,5 +36,16 @@ func TestHitsProxies(t *testing.T) {
 	kv, proxy := &cluster.Server{Kind: cluster.KV}, &cluster.Server{Kind: cluster.Proxy}
 	if hitsProxies([]*cluster.Server{kv}) || !hitsProxies([]*cluster.Server{kv, proxy}) || !hitsProxies(nil) {
 		t.Error("wrong")
+	}
+}
+
+func TestTenMinutesHaveEveryGrayFault(t *testing.T) {
+	for elapsed, want := range map[time.Duration]int{time.Second: 1, 501 * time.Second: len(grayFaults), time.Hour: len(grayFaults)} {
+		if got := GrayDue(elapsed, 10*time.Minute, GrayEvery); got != want {
+			t.Errorf("%d gray faults are due after %v", got, elapsed)
+		}
+	}
+	if GrayDue(time.Hour, time.Hour, 0) != 0 {
+		t.Error("gray faults are due without a period")
 	}
 }

@@ -22,6 +22,7 @@ const (
 type Writer interface {
 	SetExpiries(ctx context.Context, length time.Duration) error
 	WriteOneKey(ctx context.Context, group int) error
+	WriteLargeValue(ctx context.Context, group int) error
 }
 
 // quietLength is the shortest one if the drawn one is over a fifth of the time left, so short runs keep time for other faults.

@@ -144,7 +144,7 @@ func (r *Report) operations(p printer) {
 func (r *Report) faults(p printer) {
 	p("\n## Faults\n\nA gap is the longest time without an acknowledged write in a group that the fault touches; alone, by way of the proxy that")
 	p("took the longest, unless the fault touches proxies. In ms, p50 / p99 / max. A fault is held for 4 s when alone, and for 0.5")
-	p("to 8 s in storms, where up to 3 overlap. In a quiet stretch clients only read, so it has no gaps.\n")
+	p("to 8 s in storms, where up to 3 overlap. In a quiet stretch clients only read, so it has no gaps. A gray fault lasts 30 s.\n")
 	p("| fault | times | alone | gap alone | gap in storms |\n| --- | ---: | ---: | --- | --- |")
 	for _, k := range r.Kinds {
 		p("| %s | %d | %d | %s | %s |", k.Name, k.Count, k.Measured, k.Gap, k.Storm)

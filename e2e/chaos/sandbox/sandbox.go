@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"path/filepath"
 	"runtime"
 	"syscall"
 )
@@ -97,6 +98,15 @@ func Prepare() error {
 // Refuse is for the inner program that cannot go on, and has done nothing yet: it ends, and Run returns the reason.
 func Refuse(reason error) {
 	fmt.Fprint(os.NewFile(refusalFile, "refusal"), reason)
+}
+
+// CoverFile gives a file another text, which only the programs inside see. Call it after Prepare.
+func CoverFile(path, text string) error {
+	cover := filepath.Join("/run", filepath.Base(path))
+	if err := os.WriteFile(cover, []byte(text), 0o644); err != nil {
+		return err
+	}
+	return os.NewSyscallError("mount "+path, syscall.Mount(cover, path, "", syscall.MS_BIND, ""))
 }
 
 // MountSmallDisk puts an empty file system of so many bytes on a directory.

@@ -57,6 +57,15 @@ func (a *Acks) LongestGap(proxy string, group int, from, to, now time.Duration) 
 	}
 }
 
+// Rate returns the group's acknowledged writes per second in (from, to].
+func (a *Acks) Rate(group int, from, to time.Duration) float64 {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	times := a.times[route{AnyProxy, group}]
+	upTo := func(at time.Duration) int { return sort.Search(len(times), func(i int) bool { return times[i] > at }) }
+	return float64(upTo(to)-upTo(from)) / (to - from).Seconds()
+}
+
 // Since is true when a write of the group was acknowledged after that time.
 func (a *Acks) Since(proxy string, group int, at time.Duration) bool {
 	a.mu.Lock()

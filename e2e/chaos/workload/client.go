@@ -69,7 +69,7 @@ func newClient(load *Load, proxies []string, seed int64, name string, h habits) 
 func (c *client) dialAny(proxies []string) func(ctx context.Context, network, _ string) (net.Conn, error) {
 	dialer := net.Dialer{Timeout: dialLimit}
 	return func(ctx context.Context, network, _ string) (connection net.Conn, err error) {
-		for _, proxy := range proxies {
+		for _, proxy := range c.load.readyFirst(proxies) {
 			if connection, err = dialer.DialContext(ctx, network, proxy); err == nil {
 				c.proxy.Store(proxy)
 				return connection, nil

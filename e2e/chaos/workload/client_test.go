@@ -129,7 +129,7 @@ func TestDialsTheFirstThatAccepts(t *testing.T) {
 		}
 		addresses = append(addresses, listener.Addr().String())
 	}
-	c := &client{}
+	c := &client{load: New(Options{})}
 	connection, err := c.dialAny(addresses)(context.Background(), "tcp", "")
 	if err != nil {
 		t.Fatal(err)

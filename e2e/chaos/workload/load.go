@@ -65,6 +65,7 @@ type Load struct {
 
 	fullUntil atomic.Int64 // in the run: no operation that began later may be answered -OOM
 	quiet     atomic.Bool
+	unready   sync.Map // a bool for each proxy's address
 
 	mu       sync.Mutex
 	counts   map[string]int // by outcome and reason
@@ -175,6 +176,21 @@ func (l *Load) SetQuiet(quiet bool) { l.quiet.Store(quiet) }
 
 // Quiet reports whether clients only read now.
 func (l *Load) Quiet() bool { return l.quiet.Load() }
+
+// SetReady reports a proxy's readiness probe. New connections prefer proxies that are ready, and open connections stay.
+func (l *Load) SetReady(proxy string, ready bool) { l.unready.Store(proxy, !ready) }
+
+func (l *Load) readyFirst(proxies []string) []string {
+	var ready, rest []string
+	for _, proxy := range proxies {
+		if unready, _ := l.unready.Load(proxy); unready == true {
+			rest = append(rest, proxy)
+		} else {
+			ready = append(ready, proxy)
+		}
+	}
+	return append(ready, rest...)
+}
 
 // DisksFill says that disks are full on purpose, until DisksHaveRoom: -OOM is an answer meanwhile.
 func (l *Load) DisksFill() { l.fullUntil.Store(math.MaxInt64) }

@@ -189,3 +189,13 @@ func TestClientsOnlyReadWhileItIsQuiet(t *testing.T) {
 		}
 	}
 }
+
+func TestNewConnectionsPreferReadyProxies(t *testing.T) {
+	load := New(Options{Proxies: []string{"a", "b"}})
+	for _, ready := range []bool{false, true} {
+		load.SetReady("a", ready)
+		if got := load.readyFirst(load.Proxies); len(got) != 2 || (got[0] == "a") != ready {
+			t.Errorf("a is ready: %v; the order is %v", ready, got)
+		}
+	}
+}
