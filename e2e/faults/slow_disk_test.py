@@ -1,4 +1,4 @@
-"""A leader whose syncs do not end gives up leadership and says so, takes no part in elections, stays, and takes part again when its disk does."""
+"""A leader whose syncs do not end gives up leadership and says so, does not lead again meanwhile, stays, and takes part again when its disk does."""
 
 from e2e.harness import Load, run
 from e2e.harness.cluster import Cluster, Failure, http, wait_for

@@ -34,13 +34,16 @@ class Server:
         self.address, self.admin = f"127.0.0.1:{self.port}", f"127.0.0.1:{next(ports)}"
         self.name, self.data, self.log = directory.name, directory, directory.with_suffix(".log")
         self.program, self.flags = program, list(flags)
+        self.listen = ""  # if it differs from the address
+        self.wrapper: list[str] = []  # a command that prepares the process, and then becomes the program
+        self.unix_group: Optional[int] = None  # lets a packet filter recognize this server's sockets
         self.process: Optional[subprocess.Popen[bytes]] = None
 
     def start(self) -> None:
-        argv = [str(self.program), "--listen", self.address, "--admin-listen", self.admin, *self.flags]
+        argv = [*self.wrapper, str(self.program), "--listen", self.listen or self.address, "--admin-listen", self.admin, *self.flags]
         argv += [] if self.program.name == "kdb-proxy" else ["--data-dir", str(self.data)]
         with open(self.log, "ab") as log:
-            self.process = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=log, stderr=log, preexec_fn=die_with_parent)
+            self.process = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=log, stderr=log, group=self.unix_group, preexec_fn=die_with_parent)
 
     def answers(self, probe: str) -> bool:
         if self.ended_by_itself():
