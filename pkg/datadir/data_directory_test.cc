@@ -85,6 +85,12 @@ TEST_F(DataDirectoryTest, TheQuarantineOfALostEndCanBeLifted) {
   EXPECT_TRUE(Open()->Quarantined().ok());
 }
 
+TEST_F(DataDirectoryTest, AQuarantineNamesTheWayBackForFileCopies) {
+  EXPECT_THAT(Open()->EnterQuarantine(DamageError(kLostLogEnd)).ToString(),
+              AllOf(HasSubstr("kdbctl rescue"), HasSubstr("kdbctl recover"),
+                    HasSubstr("#start-from-file-copies")));
+}
+
 TEST_F(DataDirectoryTest, NoOtherQuarantineIsLifted) {
   ASSERT_FALSE(Open()->EnterQuarantine(DamageError("a bad block")).ok());
   ASSERT_TRUE(LiftQuarantineOfLostEnd(fs_, "/data").ok());

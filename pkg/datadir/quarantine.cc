@@ -19,13 +19,17 @@ std::string AdviceFor(std::string_view reason) {
     return "This replica does not vote or serve. Do not empty or delete this directory before you "
            "have copied it (docs/operations-reference.md#a-log-that-lost-its-end)";
   }
+  const std::string_view rest =
+      NamesTrouble(reason, kLostLogEnd)
+          ? "A group's only member can go on without the lost writes: --accept-data-loss"
+          : "The group may still need this replica's vote";
   return fmt::format(
       "This replica does not serve, because its data cannot be trusted. If the group has a leader, "
-      "{}. Keep this server running until the group is healthy: it may still be needed {}",
-      kReplaceMember,
-      NamesTrouble(reason, kLostLogEnd) ? "for a quorum-loss recovery. A group's only member can "
-                                          "go on without the lost writes: --accept-data-loss"
-                                        : "to vote, or for a quorum-loss recovery");
+      "{}. If most members are damaged, as file copies of running servers are, run kdbctl rescue "
+      "for a shard group, or kdbctl recover for the meta group "
+      "(docs/disaster-recovery.md#start-from-file-copies). Keep this server running until the "
+      "group is healthy, or a step says otherwise. {}",
+      kReplaceMember, rest);
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "pkg/base/damage.h"
+#include "pkg/base/log_trouble.h"
 #include "pkg/base/status.h"
 
 namespace kdb::raftnode {
@@ -15,18 +16,18 @@ absl::Status Refused(const std::string& log_dir, const std::string& what) {
   return absl::DataLossError(
       fmt::format("raft log {} does not fit the applied state: {}. This replica does not vote or "
                   "serve, because it may have lost votes and acknowledged entries. If the rest of "
-                  "the group has a majority, {}. Keep this directory until the group is healthy",
+                  "the group has a majority, {}. Otherwise run kdbctl rescue, or kdbctl recover "
+                  "for the meta group (docs/disaster-recovery.md#start-from-file-copies). Keep "
+                  "this directory until the group is healthy",
                   log_dir, what, kReplaceMember));
 }
 
 absl::Status CheckApplied(const wal::Wal& log, const wal::Recovered& recovered,
                           const AppliedState& applied, const std::string& log_dir) {
   if (applied.index > recovered.last_index) {
-    return Refused(
-        log_dir,
-        fmt::format("the log ends at index {}, below the applied index {}: entries are missing (a "
-                    "group's only member starts without them with --accept-data-loss)",
-                    recovered.last_index, applied.index));
+    // A file copy looks like this if the state was copied after the log.
+    return DamageError(fmt::format("{}: {} ends at index {}, below the applied index {}",
+                                   kLostLogEnd, log_dir, recovered.last_index, applied.index));
   }
   if (applied.index == 0 && recovered.first_index > 1) {
     return Refused(log_dir,

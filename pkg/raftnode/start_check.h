@@ -17,7 +17,7 @@ struct StartPoint {
 
 // Where the core starts; `birth`: the members of a group that has applied nothing yet. DATA_LOSS
 // when the applied entry is neither in the log nor right before its start: the message says what is
-// wrong with `log_dir` and what to do.
+// wrong with `log_dir` and what to do. A log that ends before that entry is damage (kLostLogEnd).
 absl::StatusOr<StartPoint> CheckStart(const wal::Wal& log, const wal::Recovered& recovered,
                                       const AppliedState& applied, const Membership& birth,
                                       const std::string& log_dir);

@@ -6,6 +6,7 @@
 
 #include "pkg/base/check.h"
 #include "pkg/base/damage.h"
+#include "pkg/base/log_trouble.h"
 #include "pkg/raftnode/log_budget.h"
 #include "pkg/testing/raft_cluster.h"
 
@@ -262,7 +263,10 @@ TEST_F(RaftNodeRefusal, StateLostBesideAWholeLogIsFine) {
 
 TEST_F(RaftNodeRefusal, LogEndsBelowTheAppliedIndex) {
   only_->disk.applied.index += 10;
-  ExpectRefusal("below the applied index 14");
+  const absl::Status status = only_->Start();
+  EXPECT_TRUE(IsDamage(status)) << status;
+  EXPECT_THAT(status.ToString(), HasSubstr(std::string(kLostLogEnd)));
+  EXPECT_THAT(status.ToString(), HasSubstr("below the applied index 14"));
 }
 
 TEST_F(RaftNodeRefusal, AppliedWithAnotherTerm) {

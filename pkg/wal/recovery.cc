@@ -17,10 +17,11 @@ absl::Status Advised(const absl::Status& status) {
   if (!absl::IsDataLoss(status)) return status;
   absl::Status damaged = WithContext("raft log damaged", status);
   if (IsDamage(status)) return damaged;
-  return absl::DataLossError(
-      fmt::format("{}. This replica's log lost durable data, so it may have lost votes and "
-                  "acknowledged entries: it must not rejoin the group. Check the disk, and {}",
-                  std::string(damaged.message()), kReplaceMember));
+  return absl::DataLossError(fmt::format(
+      "{}. This replica's log lost durable data, so it may have lost votes and "
+      "acknowledged entries: it must not rejoin the group. Check the disk, and {}. For file copies "
+      "of running servers, see docs/disaster-recovery.md#start-from-file-copies",
+      std::string(damaged.message()), kReplaceMember));
 }
 
 // A vote that was cut off with a torn tail may have been sent: it is kept. Remembering one that was
