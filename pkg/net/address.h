@@ -9,6 +9,9 @@
 
 namespace kdb::net {
 
+// A socket for both families shows IPv4 addresses as ::ffff:a.b.c.d. Returns those as IPv4.
+asio::ip::address Unmapped(const asio::ip::address& address);
+
 // ParseAddress reads it back.
 std::string FormatAddress(const asio::ip::tcp::endpoint& endpoint);
 
@@ -22,7 +25,8 @@ int UnacknowledgedBytes(asio::ip::tcp::socket& socket);
 absl::StatusOr<asio::ip::tcp::socket> MoveSocket(asio::ip::tcp::socket& socket,
                                                  asio::io_context& loop);
 
-// A listening socket. UNAVAILABLE names the address and the reason.
+// A listening socket. Without a host it takes both families, or IPv4 on a kernel without IPv6.
+// UNAVAILABLE names the address and the reason.
 absl::StatusOr<asio::ip::tcp::acceptor> Bind(asio::io_context& io, const std::string& address);
 
 }  // namespace kdb::net
