@@ -6,6 +6,7 @@
 #include <map>
 #include <nlohmann/json.hpp>
 #include <optional>
+#include <set>
 
 #include "pkg/base/random.h"
 #include "pkg/base/status.h"
@@ -34,7 +35,8 @@ struct MemberRow {
   std::optional<shardpb::StatusReply> status = {};
   std::string trouble = {};
   uint64_t lag = 0;  // entries of its own log, or committed by its leader, that it has not applied
-  shardpb::MemberStatus seen = {};  // by its leader
+  shardpb::MemberStatus seen = {};         // by its leader
+  std::set<std::string> second_runs = {};  // their IP addresses, as the members see them
 };
 
 // A member that gets no entries has applied all of its own log, so that log says too little.
@@ -58,6 +60,16 @@ void FillLeadersViews(std::vector<MemberRow>& rows) {
     for (const auto& member : row.status->progress()) seen[{row.gid, member.id()}] = member;
   }
   for (MemberRow& row : rows) row.seen = seen[{row.gid, row.id}];
+}
+
+void FillSecondRuns(std::vector<MemberRow>& rows) {
+  std::map<std::pair<uint64_t, uint64_t>, std::set<std::string>> hosts;  // by gid and id
+  for (const MemberRow& row : rows) {
+    if (!row.status) continue;
+    for (const auto& run : row.status->second_runs())
+      hosts[{row.gid, run.first}].insert(run.second);
+  }
+  for (MemberRow& row : rows) row.second_runs = hosts[{row.gid, row.id}];
 }
 
 std::vector<MemberRow> AskAll(const catalog::Catalog& catalog, const tls::Policy& tls) {
@@ -93,6 +105,7 @@ std::vector<MemberRow> AskAll(const catalog::Catalog& catalog, const tls::Policy
     rows[i].status = *std::move(replies[i]);
   }
   FillLags(rows);
+  FillSecondRuns(rows);
   FillLeadersViews(rows);
   return rows;
 }
@@ -125,6 +138,7 @@ nlohmann::json ToJson(const MemberRow& row) {
                       {"id", row.id},
                       {"address", row.address},
                       {"cordoned", row.cordoned},
+                      {"second_runs", row.second_runs},
                       {"sickness", row.seen.sickness()},
                       {"sickness_reason", row.seen.sickness_reason()}};
   if (!row.status.has_value()) {
@@ -180,6 +194,12 @@ std::string MemberTable(const std::vector<MemberRow>& rows) {
     if (!row.seen.sickness().empty()) {
       text += fmt::format("member {} at {}: {}: {}\n", row.id, row.address, row.seen.sickness(),
                           row.seen.sickness_reason());
+    }
+    for (const std::string& host : row.second_runs) {
+      text += fmt::format(
+          "member {} at {}: a second process at {} claims to be this member, and is ignored: stop "
+          "that process if it runs on a copy of the disk\n",
+          row.id, row.address, Printable(host));
     }
     if (row.trouble.empty()) continue;
     text += fmt::format("member {} at {}: {}\n", row.id, row.address, row.trouble);

@@ -70,6 +70,20 @@ TEST(ClusterTest, ADeadMemberIsNotTakenForItsReplacementAtTheSameAddress) {
   EXPECT_EQ(members[1]["role"], "follower");
 }
 
+TEST(ClusterTest, ASecondRunIsNamedEvenIfItsMemberIsSilent) {
+  shardpb::StatusReply witness = Server::Follower();
+  (*witness.mutable_second_runs())[0] = "10.0.0.9";
+  Server server(witness);
+  ClusterOptions options;
+  options.meta = {server.address()};
+  options.output = Output::kJson;
+  ::testing::internal::CaptureStdout();
+  const absl::Status status = Cluster(options).Status();
+  const std::string printed = ::testing::internal::GetCapturedStdout();
+  ASSERT_TRUE(status.ok()) << status;
+  EXPECT_EQ(nlohmann::json::parse(printed)["members"][0]["second_runs"].dump(), R"(["10.0.0.9"])");
+}
+
 TEST(ClusterTest, LagCountsEntriesThatAMemberHasNotReceived) {
   shardpb::StatusReply stuck = Server::Follower();
   stuck.set_last_index(50);

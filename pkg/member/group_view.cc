@@ -158,9 +158,12 @@ absl::StatusOr<bool> GroupView::AdmitLocked(const Caller& caller) {
   KDB_RETURN_IF_ERROR(known ? CheckMemberLocked(caller.id, caller.uuid)
                             : CheckNewcomerLocked(caller.id, caller.uuid));
   if (caller.address.empty()) return false;  // it knows itself to be removed
-  levels_[caller.id] = caller.apply_level;
   if (known) {
-    const bool newer = caller.members_index > membership_.index && caller.id != self_;
+    // A process that was left behind at an earlier address must not take the member back there.
+    const auto moved = moved_.find(caller.id);
+    const raft::Index newest =
+        moved == moved_.end() ? membership_.index : moved->second.members_index;
+    const bool newer = caller.members_index > newest && caller.id != self_;
     if (!newer || AddressLocked(*FindLocked(caller.id)) == caller.address) return false;
     moved_[caller.id] = caller;
     return true;
@@ -183,6 +186,32 @@ absl::Status GroupView::Admit(const Caller& caller) {
                 name_, caller.address);
   TellTransport();
   return absl::OkStatus();
+}
+
+void GroupView::SetOriginal(const std::string& address) {
+  {
+    MutexLock lock(mu_);
+    if (std::exchange(original_, address) == address || address.empty()) return;
+  }
+  logger_->warn(
+      "this server runs on a copy of member {} of {}, which answers at {}: the copy neither "
+      "reports to meta nor migrates slots",
+      self_, name_, address);
+}
+
+bool GroupView::IsCopy() const {
+  MutexLock lock(mu_);
+  const catalog::Member* self = FindLocked(self_);
+  return !original_.empty() && self != nullptr && self->address() == original_;
+}
+
+void GroupView::NoteLevel(raft::NodeId id, uint32_t level) {
+  MutexLock lock(mu_);
+  if (FindLocked(id) != nullptr) levels_[id] = level;
+}
+
+void GroupView::SetLevelInForce(uint32_t level) {
+  if (level_in_force_.exchange(level) != level) ++version_;
 }
 
 GroupView::Levels GroupView::OtherLevels() const {

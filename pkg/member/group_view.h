@@ -52,7 +52,7 @@ class GroupView {
   // this server may have restarted while the others still need them.
   void ForgetRemoved();
   raftnode::Membership membership() const;
-  // Grows whenever the peers may be others.
+  // Grows whenever the peers or the level in force may have changed.
   uint64_t version() const { return version_; }
 
   std::vector<raftnode::Peer> Peers() const;  // this member among them
@@ -67,7 +67,6 @@ class GroupView {
     std::string uuid;
     std::string address;
     raft::Index members_index = 0;  // of the membership that it knows its address from
-    uint32_t apply_level = 0;       // the newest that its program knows
   };
   // As CheckMember, but also lets in members that the log which is here does not know yet: an id
   // above all that it knows is taken as a new member's, for only leaders give out ids, and the
@@ -75,13 +74,21 @@ class GroupView {
   // peer at the address that it names until the log has a newer one.
   absl::Status Admit(const Caller& caller);
 
+  // Another process answers as this member at `address`; empty: none does.
+  void SetOriginal(const std::string& address);
+  // Whether that address is this member's registered one. Only a group's sole member finds out.
+  bool IsCopy() const;
+
   // The apply levels that the other members know, as they last said.
   struct Levels {
     uint32_t lowest = UINT32_MAX;  // of those who have said
     bool complete = true;          // all have
   };
   Levels OtherLevels() const;
-  void SetLevelInForce(uint32_t level) { level_in_force_ = level; }
+  // `level` is the newest that the program of member `id` supports.
+  void NoteLevel(raft::NodeId id, uint32_t level);
+  void SetLevelInForce(uint32_t level);
+  uint32_t level_in_force() const { return level_in_force_; }
   // FAILED_PRECONDITION if member `id` has said that it supports less than the level in force.
   absl::Status CheckSupportsLevel(raft::NodeId id) const;
 
@@ -160,6 +167,7 @@ class GroupView {
   std::map<raft::NodeId, uint32_t> levels_ ABSL_GUARDED_BY(mu_);  // as members said
   bool settled_ ABSL_GUARDED_BY(mu_) = false;  // who is no member now is needed by nobody
   bool noted_removed_ ABSL_GUARDED_BY(mu_) = false;
+  std::string original_ ABSL_GUARDED_BY(mu_);
   Leadership leadership_ ABSL_GUARDED_BY(mu_);
   std::string degraded_ ABSL_GUARDED_BY(mu_);  // why; empty: it is not
   bool degraded_by_full_disk_ ABSL_GUARDED_BY(mu_) = false;

@@ -36,9 +36,9 @@ class LevelWatchTest : public ::testing::Test {
 
   void Say(raft::NodeId id, uint32_t level) {
     const std::string n = std::to_string(id);
-    const absl::Status admitted =
-        group_.Admit({.id = id, .uuid = "u" + n, .address = "h" + n, .apply_level = level});
+    const absl::Status admitted = group_.Admit({.id = id, .uuid = "u" + n, .address = "h" + n});
     EXPECT_TRUE(admitted.ok()) << admitted;
+    group_.NoteLevel(id, level);
   }
   void Lead() { levels_.StartLeading(); }
   void Answer(bool in_force) { std::exchange(done_, nullptr)(in_force); }

@@ -40,7 +40,9 @@ absl::Status MemberServer::ServeProbes() {
 
 absl::Status MemberServer::Listen(const std::vector<grpc::Service*>& services,
                                   rpc::Server::Streams streams) {
-  streams[net::Service::kRaft] = [this](auto connection) { return raft_.Open(connection->peer()); };
+  streams[net::Service::kRaft] = [this](auto connection) {
+    return raft_.Open(std::move(connection));
+  };
   streams[net::Service::kSnapshots] = [this](auto connection) {
     return snapshots_.Open(std::move(connection));
   };

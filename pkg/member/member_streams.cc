@@ -12,6 +12,11 @@ namespace {
 // Peers compare the text, so it must never change.
 constexpr char kFencedRefusal[] = "this member is fenced: its group is abandoned";
 
+MemberIdentity WithRun(MemberIdentity self, uint64_t run) {
+  self.run = run;
+  return self;
+}
+
 }  // namespace
 
 absl::Status FencedRefusal() { return absl::AbortedError(kFencedRefusal); }
@@ -33,11 +38,12 @@ MemberIdentity SelfOf(const datadir::Identity& identity, uint32_t apply_level) {
 MemberStreams::MemberStreams(const TransportOptions& options, net::Dialer& dialer,
                              MemberIdentity self, RaftService& service, const obs::Logger& logger,
                              obs::Registry& metrics)
-    : self_(std::move(self)),
+    : self_(WithRun(std::move(self), service.run())),
       service_(service),
-      transport_(options, dialer, self_, logger, metrics,
-                 [this](raft::NodeId peer, const absl::Status& why) { OnUnreachable(peer, why); }) {
-}
+      transport_(
+          options, dialer, self_, logger, metrics,
+          [this](raft::NodeId peer, const absl::Status& why) { OnUnreachable(peer, why); },
+          [this](const raftnode::Peer& peer, uint64_t run) { OnAnswer(peer, run); }) {}
 
 MemberStreams::~MemberStreams() { Close(); }
 
@@ -48,6 +54,7 @@ void MemberStreams::Open(GroupView& group, raftnode::RaftNode& node, bool fenced
   {
     MutexLock lock(mu_);
     reachable_ = &node;
+    group.SetOriginal(original_);
   }
   service_.Attach(this);
 }
@@ -58,25 +65,37 @@ void MemberStreams::Close() {
   reachable_ = nullptr;
 }
 
-absl::Status MemberStreams::Accept(const raftpb::Hello& hello, const std::string& from) {
+absl::StatusOr<bool> MemberStreams::Accept(const raftpb::Hello& hello, const std::string& from) {
   KDB_RETURN_IF_ERROR(CheckHello(hello, self_));
   if (fenced_) return FencedRefusal();
-  KDB_RETURN_IF_ERROR(group_->Admit({.id = hello.from_id(),
-                                     .uuid = hello.from_uuid(),
-                                     .address = hello.from_address(),
-                                     .members_index = hello.members_index(),
-                                     .apply_level = hello.apply_level()}));
-  transport_.NoteHeard(hello.from_address(), from);
-  return absl::OkStatus();
+  KDB_ASSIGN_OR_RETURN(bool is_member, runs_.Admit(hello, *group_));
+  transport_.NoteHello(hello, from, is_member);
+  return is_member;
 }
 
-uint64_t MemberStreams::members_version() const { return group_->version(); }
+uint64_t MemberStreams::members_version() const { return group_->version() + runs_.version(); }
 
 void MemberStreams::Deliver(std::vector<raft::Message> messages) {
   node_->Deliver(std::move(messages));
 }
 
+void MemberStreams::OnAnswer(const raftnode::Peer& peer, uint64_t run) {
+  const uint64_t before = runs_.version();
+  runs_.NoteAnswer(peer, run);
+  if (runs_.version() == before) return;
+  service_.Reconsider();
+  if (peer.id != self_.id) return;
+  MutexLock lock(mu_);
+  original_ = run == self_.run ? "" : peer.address;
+  if (reachable_ != nullptr) group_->SetOriginal(original_);
+}
+
 void MemberStreams::OnUnreachable(raft::NodeId peer, const absl::Status& why) {
+  if (!why.ok()) {
+    const uint64_t before = runs_.version();
+    runs_.NoteEnded(peer);
+    if (runs_.version() != before) service_.Reconsider();
+  }
   MutexLock lock(mu_);
   if (reachable_ == nullptr) return;
   if (absl::IsNotFound(why)) group_->NoteRemoved();

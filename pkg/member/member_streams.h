@@ -8,6 +8,7 @@
 #include "pkg/datadir/identity.h"
 #include "pkg/member/group_view.h"
 #include "pkg/member/raft_transport.h"
+#include "pkg/member/run_check.h"
 #include "pkg/raftnode/raft_node.h"
 
 namespace kdb::member {
@@ -23,7 +24,8 @@ bool IsFencedRefusal(const absl::Status& why);
 // Sends for a node, and hands it what members of its group send. Thread-safe.
 class MemberStreams final : private RaftSink {
  public:
-  // `dialer` is that of the server's loop. `service` and `metrics` outlive it.
+  // `dialer` is that of the loop that runs the streams of `service`. `service` and `metrics`
+  // outlive it.
   MemberStreams(const TransportOptions& options, net::Dialer& dialer, MemberIdentity self,
                 RaftService& service, const obs::Logger& logger, obs::Registry& metrics);
   // Not from that loop. The node that sends by it is gone.
@@ -38,10 +40,11 @@ class MemberStreams final : private RaftSink {
   void Close();
 
  private:
-  absl::Status Accept(const raftpb::Hello& hello, const std::string& from) override;
+  absl::StatusOr<bool> Accept(const raftpb::Hello& hello, const std::string& from) override;
   void Deliver(std::vector<raft::Message> messages) override;
   uint64_t members_version() const override;
   void OnUnreachable(raft::NodeId peer, const absl::Status& why);
+  void OnAnswer(const raftnode::Peer& peer, uint64_t run);
 
   const MemberIdentity self_;
   RaftService& service_;
@@ -50,9 +53,12 @@ class MemberStreams final : private RaftSink {
   raftnode::RaftNode* node_ = nullptr;
   bool fenced_ = false;
 
+  RunCheck runs_;  // the loop's
+
   Mutex mu_;
   // node_, while the transport may report to it.
   raftnode::RaftNode* reachable_ ABSL_GUARDED_BY(mu_) = nullptr;
+  std::string original_ ABSL_GUARDED_BY(mu_);  // for GroupView::SetOriginal; may come before Open
 
   // Last: its streams report until it is gone.
   RaftTransport transport_;

@@ -42,10 +42,11 @@ datadir::Identity IdentityOf(raft::NodeId id, const std::string& uuid,
 // One of the two, with the certificate that it holds.
 class Member {
  public:
-  Member(net::Dialer& dialer, const datadir::Identity& identity)
-      : service_(identity.uuid, obs::StreamLogger(log_)),
+  Member(net::Dialer& dialer, const datadir::Identity& identity, std::chrono::hours patience)
+      : service_(identity.uuid, obs::StreamLogger(log_), patience),
         group_(*identity.birth, identity.self()->id(), obs::NullLogger()),
-        streams_({}, dialer, SelfOf(identity, 3), service_, obs::StreamLogger(log_), metrics_) {
+        streams_({.max_silent_looks = 1'000'000}, dialer, SelfOf(identity, 3), service_,
+                 obs::StreamLogger(log_), metrics_) {
     group_.OnFencedPeer([this] { ++fenced_peers; });
     group_.Connect(streams_.transport());
   }
@@ -70,24 +71,36 @@ class Member {
 
 class MemberStreamsTest : public ::testing::Test {
  protected:
-  // Member 1 takes the streams of the other, and heeds none.
+  // Stands at member 1's address. It answers with `run_at_address_`, and heeds no message.
   class Deaf final : public net::Handler {
    public:
-    explicit Deaf(std::atomic<size_t>& frames) : frames_(frames) {}
-    absl::Status OnFrame(std::string_view) override { return ++frames_, absl::OkStatus(); }
+    Deaf(MemberStreamsTest& test, std::shared_ptr<net::Connection> connection)
+        : test_(test), connection_(std::move(connection)) {}
+    absl::Status OnFrame(std::string_view) override {
+      ++test_.senders_frames_;
+      raftpb::StreamReply reply;
+      reply.set_run(test_.run_at_address_);
+      if (reply.run() == 0) return absl::UnavailableError("starting");
+      connection_->Send(net::ToFrame(reply));
+      return absl::OkStatus();
+    }
     void OnClosed(const absl::Status&) override {}
 
    private:
-    std::atomic<size_t>& frames_;
+    MemberStreamsTest& test_;
+    const std::shared_ptr<net::Connection> connection_;
   };
 
   MemberStreamsTest() {
-    senders_listener_ = Listen([this](auto) { return std::make_unique<Deaf>(senders_frames_); });
-    listener_ = Listen([this](auto connection) { return service_->Open(connection->peer()); });
+    senders_listener_ =
+        Listen([this](auto connection) { return std::make_unique<Deaf>(*this, connection); });
+    listener_ = Listen([this](auto connection) { return service_->Open(std::move(connection)); });
   }
   ~MemberStreamsTest() override {
     listener_.reset();
     senders_listener_.reset();
+    receiver_.reset();
+    loop_.RunAndWait([] {});  // for the last look-up
   }
   std::unique_ptr<net::Listener> Listen(net::Listener::Accept accept) {
     auto listener = net::Listener::Start(
@@ -100,9 +113,10 @@ class MemberStreamsTest : public ::testing::Test {
   // Member 1 sends to member 2, which holds the certificate of u1 and u2.
   void Open(const std::string& sender_uuid, const std::string& receiver_uuid = "u2") {
     const std::array addresses{senders_address(), address()};
-    receiver_.emplace(receivers_dialer_, IdentityOf(2, receiver_uuid, addresses));
+    receiver_.emplace(receivers_dialer_, IdentityOf(2, receiver_uuid, addresses), patience_);
     loop_.RunAndWait([this] { service_ = &receiver_->service(); });
-    sender_.emplace(loop_.dialer(), IdentityOf(1, sender_uuid, addresses));
+    sender_.emplace(loop_.dialer(), IdentityOf(1, sender_uuid, addresses), patience_);
+    if (run_at_address_ == 0) run_at_address_ = sender_->service().run();
     receiver_->Open(receiver_is_fenced_);
     sender_->Open();
   }
@@ -110,16 +124,18 @@ class MemberStreamsTest : public ::testing::Test {
   std::string senders_address() const {
     return senders_host_ + ":" + std::to_string(senders_listener_->port());
   }
-  // Sends until `counter` rises: while a stream is down messages are dropped.
   void SendUntilRises(const std::atomic<size_t>& counter) {
-    const size_t before = counter;
+    SendUntil([&, before = counter.load()] { return counter != before; });
+  }
+  // While a stream is down messages are dropped.
+  void SendUntil(const std::function<bool()>& done) {
     const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(60);
-    while (counter == before) {
+    while (!done()) {
       ASSERT_LT(std::chrono::steady_clock::now(), deadline);
       raft::Message heartbeat;
       heartbeat.from = 1;
       heartbeat.to = 2;
-      sender_->streams().transport().Send({heartbeat});
+      if (sender_) sender_->streams().transport().Send({heartbeat});
       std::this_thread::yield();
     }
   }
@@ -137,17 +153,25 @@ class MemberStreamsTest : public ::testing::Test {
   // Knows no name, and never will.
   class DeadNameServer final : public net::NameClient {
    public:
-    void LookUp(const std::string&, Done) override {}
+    explicit DeadNameServer(net::Loop& loop) : loop_(loop) {}
+    void LookUp(const std::string&, Done done) override {
+      loop_.Post([done = std::move(done)]() mutable { done(absl::UnavailableError("no answer")); });
+    }
+
+   private:
+    net::Loop& loop_;
   };
 
   const SystemClock clock_;
   net::Loop loop_{"loop"};
-  net::Dialer receivers_dialer_{loop_.io(), clock_, std::make_unique<DeadNameServer>()};
+  net::Dialer receivers_dialer_{loop_.io(), clock_, std::make_unique<DeadNameServer>(loop_)};
   RaftService* service_ = nullptr;  // the receiver's; the loop's
   std::optional<Member> receiver_, sender_;
   std::unique_ptr<net::Listener> listener_, senders_listener_;
   std::string senders_host_ = "127.0.0.1";
   std::atomic<size_t> senders_frames_ = 0;
+  std::atomic<uint64_t> run_at_address_ = 0;
+  std::chrono::hours patience_{1};
   bool receiver_is_fenced_ = false;
 };
 
@@ -185,7 +209,7 @@ TEST_F(MemberStreamsTest, AMemberThatCameLaterSaysWhereItIs) {
 
 // Else a member that starts while name servers are dead could answer nobody.
 TEST_F(MemberStreamsTest, AMemberWhoseNameNobodyKnowsIsFoundWhereItsStreamsComeFrom) {
-  senders_host_ = "sender";
+  senders_host_ = "localhost";  // the sender finds it in /etc/hosts
   Open("u1");
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(60);
   while (senders_frames_ == 0) {
@@ -194,14 +218,40 @@ TEST_F(MemberStreamsTest, AMemberWhoseNameNobodyKnowsIsFoundWhereItsStreamsComeF
   }
 }
 
+TEST_F(MemberStreamsTest, ACopyIsIgnoredAndNamedWhileItRuns) {
+  run_at_address_ = 2;
+  patience_ = {};
+  Open("u1");
+  SendUntil([&] { return senders_frames_ > 0 && !receiver_->service().SecondRuns().empty(); });
+  EXPECT_EQ(receiver_->service().SecondRuns().at(1), "127.0.0.1");
+  sender_.reset();
+  SendUntil([&] { return receiver_->service().SecondRuns().empty(); });
+  EXPECT_EQ(receiver_->node.delivered, 0u);
+}
+
+TEST_F(MemberStreamsTest, ASoleMemberIsACopyUntilItHasAnAddressOfItsOwn) {
+  run_at_address_ = 2;
+  Open("u1");
+  raftnode::Membership alone = sender_->group().membership();
+  alone.members.erase(2);
+  sender_->group().SetMembership(alone);
+  sender_->group().ForgetRemoved();
+  SendUntil([&] { return sender_->group().IsCopy(); });
+  alone.members[1].set_address(address());
+  sender_->group().SetMembership(alone);
+  EXPECT_FALSE(sender_->group().IsCopy());
+}
+
 TEST_F(MemberStreamsTest, MessagesReachTheNode) {
   Open("u1");
   SendUntilRises(receiver_->node.delivered);
 }
 
 TEST_F(MemberStreamsTest, AMemberTellsTheApplyLevelThatItKnows) {
+  run_at_address_ = 2;
   Open("u1");
   EXPECT_FALSE(receiver_->group().OtherLevels().complete);
+  run_at_address_ = sender_->service().run();
   SendUntilRises(receiver_->node.delivered);
   EXPECT_TRUE(receiver_->group().OtherLevels().complete);
   EXPECT_EQ(receiver_->group().OtherLevels().lowest, 3u);

@@ -6,15 +6,17 @@
 #include <utility>
 
 #include "pkg/base/architecture.h"
+#include "pkg/base/mutant.h"
 #include "pkg/member/raft_convert.h"
 #include "pkg/net/asio_executor.h"
 
 namespace kdb::member {
 namespace {
 
-// A stream that broke is opened again, at the earliest and at the latest.
+// The least time between two dials of a lane.
 constexpr std::chrono::milliseconds kReopenAfter{50};
-constexpr std::chrono::milliseconds kHoldAfter{250};
+// A stream gets a probe after this many looks without an answer.
+constexpr int kProbeAfterLooks = 2;
 
 bool IsBulk(raft::MessageType type) { return type == raft::MessageType::kAppend; }
 
@@ -30,6 +32,7 @@ raftpb::Hello HelloTo(const MemberIdentity& self, const raftnode::Peer& peer) {
   hello.set_to_uuid(peer.uuid);
   hello.set_apply_level(self.apply_level);
   hello.set_architecture(Architecture());
+  hello.set_run(self.run);
   return hello;
 }
 
@@ -40,6 +43,7 @@ struct RaftTransport::Shared {
   MemberIdentity self;
   obs::Logger logger;
   OnUnreachable on_unreachable;
+  OnAnswer on_answer;
   obs::Counter& sent;
   obs::Counter& dropped;
   obs::Counter& streams;
@@ -51,6 +55,7 @@ struct RaftTransport::Shared {
   // What this member says of itself.
   std::string own_address ABSL_GUARDED_BY(mu);
   raft::Index members_index ABSL_GUARDED_BY(mu) = 0;
+  std::vector<std::string> own_ips ABSL_GUARDED_BY(mu);
 };
 
 // Messages of one kind to one peer and the connection that carries them. It is open all the time: a
@@ -60,12 +65,28 @@ class RaftTransport::Lane : public std::enable_shared_from_this<RaftTransport::L
   Lane(std::shared_ptr<Shared> shared, const raftnode::Peer& peer)
       : shared_(std::move(shared)), peer_(peer) {}
 
-  // Opens the stream unless it is open, and sees to it that it stays so.
-  void Hold() {
+  // Opens the stream, and keeps it open until Close. `sibling` is the peer's other lane.
+  void Start(std::weak_ptr<Lane> sibling) {
     MutexLock lock(mu_);
-    holds_later_ = false;
-    if (closed_ || connection_ != nullptr || OpenLocked()) return;
-    HoldLaterLocked();
+    sibling_ = std::move(sibling);
+    LookAfter({});
+    OpenLocked();
+  }
+
+  // On the loop: an unknown run claims to be the peer, which may have restarted or moved.
+  void Verify() {
+    MutexLock lock(mu_);
+    if (connection_ == nullptr) {
+      OpenLocked();
+    } else if (shared_->dialer.HasMoved(peer_.address, connection_->remote_ip())) {
+      LeaveLocked("its address has changed");
+    }
+  }
+
+  // The peer runs a release that never answers.
+  void ExpectNoAnswers() {
+    MutexLock lock(mu_);
+    owes_answers_ = false;
   }
 
   // False when the message was dropped. Flush follows.
@@ -95,12 +116,16 @@ class RaftTransport::Lane : public std::enable_shared_from_this<RaftTransport::L
   }
 
  private:
-  // The peer says nothing on this connection but why it ends.
   class Watcher final : public net::Handler {
    public:
     explicit Watcher(std::shared_ptr<Lane> lane) : lane_(std::move(lane)) {}
-    absl::Status OnFrame(std::string_view) override {
-      return absl::InvalidArgumentError("raft streams carry frames in one direction");
+    absl::Status OnFrame(std::string_view body) override {
+      raftpb::StreamReply reply;
+      if (!reply.ParseFromArray(body.data(), static_cast<int>(body.size())) || reply.run() == 0) {
+        return absl::InvalidArgumentError("a malformed answer on a raft stream");
+      }
+      lane_->TakeAnswer(reply.run());
+      return absl::OkStatus();
     }
     void OnClosed(const absl::Status& why) override { lane_->StreamEnded(why); }
 
@@ -112,26 +137,92 @@ class RaftTransport::Lane : public std::enable_shared_from_this<RaftTransport::L
     auto now = std::chrono::steady_clock::now();
     if (now < reopen_at_) return false;
     reopen_at_ = now + kReopenAfter;
-    raftpb::StreamRequest opening;
-    *opening.mutable_hello() = HelloTo(shared_->self, peer_);
     {
       MutexLock lock(shared_->mu);
       ++shared_->open_streams;
-      opening.mutable_hello()->set_from_address(shared_->own_address);
-      opening.mutable_hello()->set_members_index(shared_->members_index);
     }
     shared_->streams.Increment();
     connection_ = net::Connection::Dial(shared_->dialer, peer_.address, net::Service::kRaft,
                                         std::make_unique<Watcher>(shared_from_this()));
-    connection_->Send(net::ToFrame(opening));
+    GreetLocked();
     return true;
   }
 
-  void HoldLaterLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
-    if (std::exchange(holds_later_, true)) return;
-    shared_->loop.PostAfter(kHoldAfter, [weak = weak_from_this()] {
-      if (std::shared_ptr<Lane> lane = weak.lock()) lane->Hold();
+  // Sends the hello, unless the stream has had the same one.
+  void GreetLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+    raftpb::StreamRequest request;
+    raftpb::Hello& hello = *request.mutable_hello() = HelloTo(shared_->self, peer_);
+    {
+      MutexLock lock(shared_->mu);
+      hello.set_from_address(shared_->own_address);
+      hello.set_members_index(shared_->members_index);
+      hello.mutable_from_ips()->Assign(shared_->own_ips.begin(), shared_->own_ips.end());
+    }
+    std::string frame = net::ToFrame(request);
+    if (std::exchange(greeting_, frame) != frame) connection_->Send(std::move(frame));
+  }
+
+  // On the loop. No hello waits for a name server, so the result may follow in another hello.
+  void FindOwnIps(bool look_up) {
+    MutexLock lock(shared_->mu);
+    if (look_up) shared_->dialer.Refresh(shared_->own_address);
+    shared_->own_ips = shared_->dialer.FoundIps(shared_->own_address);
+  }
+
+  void LookAfter(std::chrono::milliseconds delay) {
+    shared_->loop.PostAfter(delay, [weak = weak_from_this(), first = delay.count() == 0] {
+      if (std::shared_ptr<Lane> lane = weak.lock()) lane->Look(first);
     });
+  }
+
+  // Silence is counted in looks, so that a pause of this process is not blamed on the peer.
+  void Look(bool first) {
+    MutexLock lock(mu_);
+    if (closed_) return;
+    LookAfter(shared_->options.look_every);
+    FindOwnIps(first);
+    if (connection_ == nullptr && !OpenLocked()) return;
+    if (run_ != 0) GreetLocked();
+    // A dial and a TLS handshake have their own limits.
+    if ((run_ == 0 && !owes_answers_) || connection_->sent_bytes() == 0) return;
+    if (++silent_looks_ == kProbeAfterLooks) {
+      raftpb::StreamRequest probe;
+      probe.set_probe(true);
+      connection_->Send(net::ToFrame(probe));
+    }
+    if (silent_looks_ >= shared_->options.max_silent_looks && !KDB_MUTANT(silent_stream_is_kept)) {
+      LeaveLocked("it does not answer");
+    }
+  }
+
+  void TakeAnswer(uint64_t run) {
+    std::shared_ptr<Lane> sibling;
+    {
+      MutexLock lock(mu_);
+      if (closed_ || leaving_) return;
+      silent_looks_ = 0;
+      owes_answers_ = true;
+      if (std::exchange(run_, run) != run) {
+        sibling = sibling_.lock();
+        FindOwnIps(/*look_up=*/true);
+        GreetLocked();
+      }
+    }
+    if (sibling != nullptr) sibling->LeaveUnlessAt(run);
+    shared_->on_answer(peer_, run);
+    if (run == shared_->self.run) Close();  // this process has reached itself
+  }
+
+  // Votes and entries must go to the same process.
+  void LeaveUnlessAt(uint64_t run) {
+    MutexLock lock(mu_);
+    if (run_ != 0 && run_ != run) LeaveLocked("another process answers there now");
+  }
+
+  void LeaveLocked(std::string_view why) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+    if (std::exchange(leaving_, true)) return;
+    shared_->logger->debug("dialling member {} at {} again: {}", peer_.id, peer_.address, why);
+    connection_->Close();
   }
 
   void FlushLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
@@ -150,9 +241,12 @@ class RaftTransport::Lane : public std::enable_shared_from_this<RaftTransport::L
       batch_.Clear();
       batch_bytes_ = 0;
       closed = closed_;
-      if (!closed) HoldLaterLocked();
+      greeting_.clear();
+      run_ = 0;
+      silent_looks_ = 0;
+      if (std::exchange(leaving_, false) && !closed) OpenLocked();
     }
-    if (!closed) {
+    if (!closed && peer_.id != shared_->self.id) {
       Log(why);
       shared_->on_unreachable(peer_.id, why);
     }
@@ -181,13 +275,19 @@ class RaftTransport::Lane : public std::enable_shared_from_this<RaftTransport::L
   // Shared with its asynchronous operations.
   std::shared_ptr<net::Connection> connection_ ABSL_GUARDED_BY(mu_);
   std::chrono::steady_clock::time_point reopen_at_ ABSL_GUARDED_BY(mu_);
-  bool holds_later_ ABSL_GUARDED_BY(mu_) = false;  // a timer is set
+  std::weak_ptr<Lane> sibling_ ABSL_GUARDED_BY(mu_);
+  bool owes_answers_ ABSL_GUARDED_BY(mu_) = false;  // also to the hello of a new stream
   bool closed_ ABSL_GUARDED_BY(mu_) = false;
+  // These four describe the present connection.
+  std::string greeting_ ABSL_GUARDED_BY(mu_);
+  uint64_t run_ ABSL_GUARDED_BY(mu_) = 0;  // 0: none has answered
+  int silent_looks_ ABSL_GUARDED_BY(mu_) = 0;
+  bool leaving_ ABSL_GUARDED_BY(mu_) = false;
 };
 
 RaftTransport::RaftTransport(const TransportOptions& options, net::Dialer& dialer,
                              MemberIdentity self, const obs::Logger& logger, obs::Registry& metrics,
-                             OnUnreachable on_unreachable)
+                             OnUnreachable on_unreachable, OnAnswer on_answer)
     : shared_(new Shared{
           .options = options,
           .dialer = dialer,
@@ -195,6 +295,7 @@ RaftTransport::RaftTransport(const TransportOptions& options, net::Dialer& diale
           .self = std::move(self),
           .logger = logger,
           .on_unreachable = std::move(on_unreachable),
+          .on_answer = std::move(on_answer),
           .sent = metrics.AddCounter("kdb_raft_messages_sent_total", "Raft messages sent to peers"),
           .dropped = metrics.AddCounter(
               "kdb_raft_messages_dropped_total",
@@ -204,7 +305,8 @@ RaftTransport::RaftTransport(const TransportOptions& options, net::Dialer& diale
           .mu = {},
           .idle = {},
           .own_address = {},
-          .members_index = 0}) {}
+          .members_index = 0,
+          .own_ips = {}}) {}
 
 RaftTransport::~RaftTransport() {
   SetPeers({}, 0);
@@ -216,6 +318,7 @@ void RaftTransport::SetPeers(std::vector<raftnode::Peer> peers, raft::Index memb
   std::map<raft::NodeId, PeerLanes> old;
   MutexLock lock(mu_);
   old.swap(peers_);
+  std::vector<PeerLanes> added;
   for (raftnode::Peer& peer : peers) {
     if (peer.id == shared_->self.id) {
       MutexLock own_lock(shared_->mu);
@@ -230,6 +333,7 @@ void RaftTransport::SetPeers(std::vector<raftnode::Peer> peers, raft::Index memb
     } else {
       peers_[peer.id] = {peer, std::make_shared<Lane>(shared_, peer),
                          std::make_shared<Lane>(shared_, peer)};
+      added.push_back(peers_[peer.id]);
     }
   }
   for (auto& [id, lanes] : old) {
@@ -237,14 +341,28 @@ void RaftTransport::SetPeers(std::vector<raftnode::Peer> peers, raft::Index memb
     lanes.appends->Close();
   }
   // This member's own address, which opens each stream, is known by now.
-  for (auto& [id, lanes] : peers_) {
-    lanes.control->Hold();
-    lanes.appends->Hold();
+  for (const PeerLanes& lanes : added) {
+    lanes.control->Start(lanes.appends);
+    lanes.appends->Start(lanes.control);
+  }
+  // A sole member needs no votes, so no peer can keep its copy from leading.
+  if (to_self_ != nullptr) std::exchange(to_self_, nullptr)->Close();
+  if (peers_.empty() && !peers.empty()) {
+    to_self_ = std::make_shared<Lane>(shared_, peers.front());
+    to_self_->Start({});
   }
 }
 
-void RaftTransport::NoteHeard(const std::string& address, const std::string& from) {
-  shared_->dialer.NoteHeard(address, from);
+void RaftTransport::NoteHello(const raftpb::Hello& hello, const std::string& from, bool is_member) {
+  shared_->dialer.NoteHeard(hello.from_address(), from,
+                            {hello.from_ips().begin(), hello.from_ips().end()});
+  MutexLock lock(mu_);
+  const auto it = peers_.find(hello.from_id());
+  if (it == peers_.end()) return;
+  for (Lane* lane : {it->second.control.get(), it->second.appends.get()}) {
+    if (!is_member) lane->Verify();
+    if (is_member && hello.run() == 0) lane->ExpectNoAnswers();
+  }
 }
 
 void RaftTransport::Send(std::vector<raft::Message> messages) {

@@ -14,7 +14,7 @@ using raft::Message;
 using raft::MessageType;
 
 MemberIdentity MemberWithId(raft::NodeId id) {
-  return {.cluster_id = "c1", .gid = 7, .id = id, .uuid = "uuid-" + std::to_string(id)};
+  return {.cluster_id = "c1", .gid = 7, .id = id, .uuid = "uuid-" + std::to_string(id), .run = id};
 }
 
 // Waits for a condition that other threads bring about.
@@ -56,10 +56,11 @@ class Receiver final : public RaftSink {
 
   void Serve(int port = 0) {
     auto listener = net::Listener::Start(
-        loop, {.address = "127.0.0.1:" + std::to_string(port),
-               .services = {{net::Service::kRaft,
-                             [this](auto connection) { return service.Open(connection->peer()); }}},
-               .others = {}});
+        loop,
+        {.address = "127.0.0.1:" + std::to_string(port),
+         .services = {{net::Service::kRaft,
+                       [this](auto connection) { return service.Open(std::move(connection)); }}},
+         .others = {}});
     ASSERT_TRUE(listener.ok()) << listener.status();
     listener_ = *std::move(listener);
   }
@@ -70,10 +71,11 @@ class Receiver final : public RaftSink {
             .address = "127.0.0.1:" + std::to_string(listener_->port())};
   }
 
-  absl::Status Accept(const raftpb::Hello& hello, const std::string&) override {
+  absl::StatusOr<bool> Accept(const raftpb::Hello& hello, const std::string&) override {
     absl::Status status = CheckHello(hello, self);
     monitor.Change([&] { (status.ok() ? welcome : refused).push_back(hello.from_id()); });
-    return status;
+    if (!status.ok()) return status;
+    return admits;
   }
   void Deliver(std::vector<Message> messages) override {
     monitor.Change([&] {
@@ -83,7 +85,8 @@ class Receiver final : public RaftSink {
 
   const MemberIdentity self;
   net::Loop loop{"receiver"};
-  RaftService service{self.uuid, obs::NullLogger()};
+  RaftService service{self.uuid, obs::NullLogger(), std::chrono::hours(1)};
+  bool admits = true;  // the loop's
   Monitor monitor;
   std::vector<Message> got;
   std::vector<raft::NodeId> welcome;
@@ -95,12 +98,16 @@ class Receiver final : public RaftSink {
 
 class RaftTransportTest : public ::testing::Test {
  protected:
-  void Start(const TransportOptions& options = {}) {
-    transport_ =
-        std::make_unique<RaftTransport>(options, loop_.dialer(), MemberWithId(1), obs::NullLogger(),
-                                        metrics_, [this](raft::NodeId peer, const absl::Status&) {
-                                          monitor_.Change([&] { unreachable_.push_back(peer); });
-                                        });
+  void Start(TransportOptions options = {}, int max_silent_looks = 1'000'000) {
+    options.max_silent_looks = max_silent_looks;
+    transport_ = std::make_unique<RaftTransport>(
+        options, loop_.dialer(), MemberWithId(1), obs::NullLogger(), metrics_,
+        [this](raft::NodeId peer, const absl::Status&) {
+          monitor_.Change([&] { unreachable_.push_back(peer); });
+        },
+        [this](const raftnode::Peer&, uint64_t run) {
+          monitor_.Change([&] { answers_.push_back(run); });
+        });
   }
   static Message Append(raft::Index index, size_t bytes = 10) {
     Message m;
@@ -138,6 +145,7 @@ class RaftTransportTest : public ::testing::Test {
   obs::Registry metrics_;
   Monitor monitor_;
   std::vector<raft::NodeId> unreachable_;
+  std::vector<uint64_t> answers_;
   Receiver peer_{2};
   std::unique_ptr<RaftTransport> transport_;
 };
@@ -176,6 +184,42 @@ TEST_F(RaftTransportTest, StreamsAreHeldWithoutMessages) {
   peer_.Serve(port);
   EXPECT_TRUE(peer_.monitor.Await([&] { return peer_.welcome.size() == 4; }));
   EXPECT_TRUE(peer_.got.empty());
+}
+
+TEST_F(RaftTransportTest, HellosAndProbesAreAnsweredWithTheRun) {
+  Start({.look_every = std::chrono::milliseconds(1)});
+  peer_.Serve();
+  transport_->SetPeers({peer_.peer()}, 0);
+  EXPECT_TRUE(
+      monitor_.Await([&] { return std::ranges::count(answers_, peer_.service.run()) > 6; }));
+}
+
+TEST_F(RaftTransportTest, ASilentStreamIsDialledAgain) {
+  Start({.look_every = std::chrono::milliseconds(1)}, /*max_silent_looks=*/20);
+  peer_.Serve();
+  transport_->SetPeers({peer_.peer()}, 0);
+  ASSERT_TRUE(monitor_.Await([&] { return !answers_.empty(); }));
+  // The peer's kernel still acknowledges all bytes.
+  peer_.loop.RunAndWait([&] {
+    EXPECT_TRUE(monitor_.Await([&] { return !unreachable_.empty(); }, std::chrono::seconds(30)));
+  });
+  SendUntilDelivered();
+}
+
+TEST_F(RaftTransportTest, MessagesOfARunThatWasPutOffArriveOnceItIsAdmitted) {
+  Start({.look_every = std::chrono::hours(1)});
+  peer_.admits = false;
+  peer_.Serve();
+  transport_->SetPeers({peer_.peer()}, 0);
+  transport_->Send({Heartbeat(1)});
+  ASSERT_TRUE(peer_.monitor.Await([&] { return peer_.welcome.size() == 3; })) << "three frames";
+  peer_.loop.RunAndWait([&] {
+    EXPECT_TRUE(peer_.got.empty());
+    EXPECT_TRUE(peer_.service.SecondRuns().empty());
+    peer_.admits = true;
+    peer_.service.Reconsider();
+    EXPECT_EQ(peer_.got.size(), 1u);
+  });
 }
 
 TEST_F(RaftTransportTest, AnEntryOfTheLargestCommand) {
@@ -338,7 +382,9 @@ class RaftServiceTest : public ::testing::Test {
   class Told final : public net::Handler {
    public:
     Told(Monitor& monitor, absl::Status& why) : monitor_(monitor), why_(why) {}
-    absl::Status OnFrame(std::string_view) override { return absl::OkStatus(); }
+    absl::Status OnFrame(std::string_view) override {
+      return absl::InternalError("a hello without a run got an answer");
+    }
     void OnClosed(const absl::Status& why) override {
       monitor_.Change([&] { why_ = why; });
     }
@@ -382,6 +428,10 @@ TEST_F(RaftServiceTest, EndsStreamsOfGarbage) {
   forged.add_messages()->set_from(9);
   EXPECT_EQ(Send({net::ToFrame(Hello()), net::ToFrame(forged)}).message(),
             "a message from member 9 on the stream of member 1");
+  raftpb::StreamRequest other = Hello();
+  other.mutable_hello()->set_run(5);
+  EXPECT_EQ(Send({net::ToFrame(Hello()), net::ToFrame(other)}).message(),
+            "the stream has changed its sender");
   raftpb::StreamRequest unknown;
   unknown.add_messages()->set_type(99);
   EXPECT_EQ(Send({net::ToFrame(Hello()), net::ToFrame(unknown)}).message(),

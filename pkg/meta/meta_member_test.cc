@@ -32,7 +32,7 @@ class Host {
     raft_options.wal.segment_bytes = 1 << 20;
     raft_options.log_keep_bytes = raft_options.log_hold_bytes = 0;
     raft_options.flush_log_bytes = 1 << 20;
-    auto raft = [this](auto connection) { return raft_.Open(connection->peer()); };
+    auto raft = [this](auto connection) { return raft_.Open(std::move(connection)); };
     auto snapshots = [this](auto connection) { return snapshots_.Open(connection); };
     auto listener = net::Listener::Start(
         loop_, {.address = "127.0.0.1:0",

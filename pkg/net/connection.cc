@@ -200,6 +200,8 @@ void Connection::Connect(Dialer& dialer, Service service) {
   // Nobody else may hold this while it dials; once it is open it holds itself.
   auto done = [self = shared_from_this(), &dialer, service](absl::StatusOr<tcp::socket> socket) {
     if (!socket.ok()) return self->CloseNow(socket.status());
+    asio::error_code broken;  // the first read reports that
+    self->remote_ip_ = socket->remote_endpoint(broken).address();
     if (dialer.tls().dials()) return self->ShakeHands(*std::move(socket), dialer.tls(), service);
     self->OnConnected(Socket(*std::move(socket)));
   };

@@ -73,6 +73,8 @@ class Connection final : public std::enable_shared_from_this<Connection> {
 
   // For logs; "host:port".
   const std::string& peer() const { return peer_; }
+  // On the loop: the address that a dial has reached. Unspecified before that.
+  const asio::ip::address& remote_ip() const { return remote_ip_; }
 
  private:
   enum class State { kDialing, kOpen, kFailing, kClosed };
@@ -113,6 +115,7 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   const asio::any_io_executor loop_;
   std::string peer_;
   // The loop's.
+  asio::ip::address remote_ip_;
   Dialer::Cancel end_dial_;
   CancelHandshake end_handshake_;
   asio::steady_timer timer_;  // the handshake, the hello, lingering

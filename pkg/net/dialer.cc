@@ -11,6 +11,8 @@
 #include <vector>
 
 #include "pkg/base/host_port.h"
+#include "pkg/base/mutant.h"
+#include "pkg/net/address.h"
 
 namespace kdb::net {
 namespace {
@@ -20,26 +22,19 @@ using asio::ip::tcp;
 // So many sockets a name server may make this process open at once.
 constexpr size_t kMaxAddresses = 8;
 
-bool Contains(const IpAddresses& addresses, const asio::ip::address& address) {
-  return std::find(addresses.begin(), addresses.end(), address) != addresses.end();
-}
-
-// Whether `address` is none of its name's any more. An answer may lack the other family.
-bool IsStale(const asio::ip::address& address, const IpAddresses& known) {
-  const bool same_family = std::any_of(known.begin(), known.end(), [&address](const auto& a) {
-    return a.is_v4() == address.is_v4();
-  });
-  return same_family && !Contains(known, address);
-}
-
 // A host may be an address itself.
 std::optional<asio::ip::address> AsAddress(const std::string& host) {
   asio::error_code is_name;
   asio::ip::address address = asio::ip::make_address(host, is_name);
   if (is_name) return std::nullopt;
-  // Who comes by IPv4 to a socket that takes both.
-  if (!address.is_v6() || !address.to_v6().is_v4_mapped()) return address;
-  return asio::ip::make_address_v4(asio::ip::v4_mapped, address.to_v6());
+  return Unmapped(address);
+}
+
+// Returns the host of "host:port" if that host is a name.
+std::optional<std::string> NameIn(const std::string& address) {
+  const absl::StatusOr<HostPort> where = ParseAddress(address);
+  if (!where.ok() || AsAddress(where->host)) return std::nullopt;
+  return where->host;
 }
 
 }  // namespace
@@ -198,16 +193,36 @@ Dialer::Cancel Dialer::Start(const std::string& address, Events events) {
 }
 
 void Dialer::Prepare(const std::string& address) {
-  const absl::StatusOr<HostPort> where = ParseAddress(address);
-  if (where.ok() && !AsAddress(where->host)) names_.Prepare(where->host);
+  if (const auto name = NameIn(address)) names_.Prepare(*name);
 }
 
-void Dialer::NoteHeard(const std::string& address, const std::string& from) {
-  const absl::StatusOr<HostPort> where = ParseAddress(address), source = ParseAddress(from);
-  if (!where.ok() || !source.ok() || AsAddress(where->host)) return;
-  if (std::optional<asio::ip::address> heard = AsAddress(source->host)) {
-    names_.NoteHeard(where->host, *heard);
+void Dialer::Refresh(const std::string& address) {
+  if (const auto name = NameIn(address)) names_.Ask(*name, {});
+}
+
+std::vector<std::string> Dialer::FoundIps(const std::string& address) {
+  const auto name = NameIn(address);
+  if (!name) return {};
+  std::vector<std::string> ips;
+  for (const asio::ip::address& ip : names_.Found(*name)) {
+    if (ips.size() < kMaxAddresses) ips.push_back(ip.to_string());
   }
+  return ips;
+}
+
+bool Dialer::HasMoved(const std::string& address, const asio::ip::address& ip) {
+  const auto name = NameIn(address);
+  return name && !ip.is_unspecified() && IsStale(ip, names_.Ask(*name, {}).addresses);
+}
+
+void Dialer::NoteHeard(const std::string& address, const std::string& from,
+                       const std::vector<std::string>& its_ips) {
+  const auto name = NameIn(address);
+  const absl::StatusOr<HostPort> source = ParseAddress(from);
+  if (!name || !source.ok()) return;
+  const std::optional<asio::ip::address> heard = AsAddress(source->host);
+  const bool listed = std::ranges::count(its_ips, heard, AsAddress) > 0;
+  if (heard && (listed || KDB_MUTANT(heard_address_is_trusted))) names_.NoteHeard(*name, *heard);
 }
 
 }  // namespace kdb::net

@@ -7,6 +7,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
@@ -47,8 +48,16 @@ class Dialer {
   Cancel Start(const std::string& address, Events events);
   // Has the name looked up unless it is known, for a later Start.
   void Prepare(const std::string& address);
-  // The server that others find at `address` has come `from` "host:port", and proved who it is.
-  void NoteHeard(const std::string& address, const std::string& from);
+  // Has the name looked up, even if it is known.
+  void Refresh(const std::string& address);
+  // The first few IP addresses of the name's last successful look-up.
+  std::vector<std::string> FoundIps(const std::string& address);
+  // Whether the name is known to have left `ip`. Also has the name looked up, for the next call.
+  bool HasMoved(const std::string& address, const asio::ip::address& ip);
+  // A process that claims `address` has come `from` "host:port". That source counts only if it is
+  // among `its_ips`, the process's own FoundIps. Names::NoteHeard has further conditions.
+  void NoteHeard(const std::string& address, const std::string& from,
+                 const std::vector<std::string>& its_ips);
 
  private:
   class Attempt;

@@ -42,7 +42,7 @@ class DialerTest : public ::testing::Test {
     loop_.RunAndWait([&] {
       clock_.now += Names::kAskEvery;
       dialled.cancel =
-          dialer_->Start("kv-0:" + std::to_string(port_),
+          dialer_->Start(host_ + ":" + std::to_string(port_),
                          {.done = done, .moved = [&dialled] { dialled.moved = true; }});
     });
     return dialled;
@@ -63,6 +63,7 @@ class DialerTest : public ::testing::Test {
     fills_backlog_.Connect(port_);
   }
 
+  std::string host_ = "kv-0";
   testing::ManualClock clock_;
   NameScript script_;
   Loop loop_{"test"};
@@ -159,9 +160,31 @@ TEST_F(DialerTest, ANameServerThatIsSilentTimesOut) {
   EXPECT_EQ(End(Start()), "looking up kv-0:" + std::to_string(port_) + ": timed out");
 }
 
-TEST_F(DialerTest, AServerIsFoundWhereItCameFrom) {
+TEST_F(DialerTest, ASourceThatTheSendersNameLacksIsNotDialled) {
+  host_ = "kv-0.svc";
+  loop_.RunAndWait([this] {
+    dialer_->NoteHeard("kv-0.svc:1", "127.0.0.1:4711", {"127.0.0.2", "?"});
+  });
   Dialled& dialled = Start();
-  loop_.RunAndWait([this] { dialer_->NoteHeard("kv-0:1", "[::ffff:127.0.0.1]:4711"); });
+  loop_.RunAndWait([this] { script_.Fail("no such name"); });
+  EXPECT_THAT(End(dialled), HasSubstr("no such name"));
+}
+
+TEST_F(DialerTest, TellsWhetherANameHasLeftAnAddress) {
+  Know({"127.0.0.2"});
+  loop_.RunAndWait([this] {
+    EXPECT_THAT(dialer_->FoundIps("kv-0:1"), ::testing::ElementsAre("127.0.0.2"));
+    EXPECT_TRUE(dialer_->HasMoved("kv-0:1", asio::ip::make_address("127.0.0.1")));
+    EXPECT_FALSE(dialer_->HasMoved("kv-0:1", asio::ip::make_address("127.0.0.2")));
+    EXPECT_FALSE(dialer_->HasMoved("kv-0:1", {}));
+  });
+}
+
+TEST_F(DialerTest, AServerIsFoundWhereItCameFrom) {
+  host_ = "kv-0.svc";
+  Dialled& dialled = Start();
+  loop_.RunAndWait(
+      [this] { dialer_->NoteHeard("kv-0.svc:1", "[::ffff:127.0.0.1]:4711", {"127.0.0.1"}); });
   EXPECT_EQ(End(dialled), "127.0.0.1");
   EXPECT_EQ(End(Start()), "127.0.0.1");
 }

@@ -2,6 +2,7 @@
 // thread, and nobody waits for it at the end.
 #pragma once
 
+#include <algorithm>
 #include <asio/io_context.hpp>
 #include <asio/ip/address.hpp>
 #include <memory>
@@ -14,6 +15,13 @@
 namespace kdb::net {
 
 using IpAddresses = std::vector<asio::ip::address>;
+
+// Whether a name with the addresses `known` has lost `address`. An answer may lack the other
+// family.
+inline bool IsStale(const asio::ip::address& address, const IpAddresses& known) {
+  const auto same_family = [&address](const auto& a) { return a.is_v4() == address.is_v4(); };
+  return std::ranges::any_of(known, same_family) && std::ranges::count(known, address) == 0;
+}
 
 // Not thread-safe: used on the loop that calls `done`.
 class NameClient {

@@ -3,11 +3,17 @@
 #include <algorithm>
 #include <utility>
 
+#include "pkg/base/mutant.h"
+
 namespace kdb::net {
 namespace {
 
 // Name servers and their caches may take so long to hear that a server has moved.
 constexpr auto kHeardCounts = std::chrono::seconds(30);
+
+bool IsPodName(const std::string& host) {
+  return host.ends_with(".svc") || host.ends_with(".svc.cluster.local");
+}
 
 void PutFirst(const asio::ip::address& address, IpAddresses* addresses) {
   auto it = std::find(addresses->begin(), addresses->end(), address);
@@ -40,12 +46,12 @@ Names::Answer Names::Ask(const std::string& host, std::weak_ptr<Listener> listen
     std::erase_if(name.listeners, [](const auto& l) { return l.expired(); });
     name.listeners.push_back(std::move(listener));
   }
-  return {.addresses = Known(name), .error = name.error, .pending = name.asking};
+  return {.addresses = Known(host, name), .error = name.error, .pending = name.asking};
 }
 
 void Names::Prepare(const std::string& host) {
   Name& name = Of(host);
-  if (Known(name).empty()) LookUp(host, name);
+  if (Known(host, name).empty()) LookUp(host, name);
 }
 
 void Names::LookUp(const std::string& host, Name& name) {
@@ -57,9 +63,12 @@ void Names::LookUp(const std::string& host, Name& name) {
       host, [this, host](absl::StatusOr<IpAddresses> found) { OnAnswer(host, std::move(found)); });
 }
 
-IpAddresses Names::Known(const Name& name) const {
+IpAddresses Names::Known(const std::string& host, const Name& name) const {
   IpAddresses known = name.found;
   if (!name.heard.has_value()) return known;
+  // A cloned machine may list its original's name in its own /etc/hosts. A pod cannot.
+  const bool all_failed = known.empty() && !name.error.ok();
+  if (!IsPodName(host) && !all_failed && !KDB_MUTANT(heard_address_beats_dns)) return known;
   const bool counts = known.empty() || clock_.Monotonic() - name.heard_at < kHeardCounts;
   if (counts && std::find(known.begin(), known.end(), *name.heard) == known.end()) {
     known.push_back(*name.heard);
@@ -78,7 +87,7 @@ void Names::OnAnswer(const std::string& host, absl::StatusOr<IpAddresses> found)
     const IpAddresses before = std::exchange(name.found, *std::move(found));
     if (!before.empty()) PutFirst(before.front(), &name.found);
   }
-  Tell(std::exchange(name.listeners, {}), name.error, Known(name));
+  Tell(std::exchange(name.listeners, {}), name.error, Known(host, name));
 }
 
 // By value: a listener may ask again.
@@ -99,7 +108,9 @@ void Names::NoteHeard(const std::string& host, const asio::ip::address& address)
   Name& name = Of(host);
   name.heard = address;
   name.heard_at = clock_.Monotonic();
-  Tell(name.listeners, absl::OkStatus(), Known(name));
+  IpAddresses known = Known(host, name);
+  if (std::ranges::count(known, address) > 0)
+    Tell(name.listeners, absl::OkStatus(), std::move(known));
 }
 
 }  // namespace kdb::net

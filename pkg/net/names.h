@@ -45,7 +45,10 @@ class Names {
   void Prepare(const std::string& host);
   // A connection could be made: this one first from now on, while name servers name it.
   void NoteOpened(const std::string& host, const asio::ip::address& address);
-  // The server itself has come from there, and proved who it is: name servers may know it later.
+  // The result of the last successful look-up.
+  IpAddresses Found(const std::string& host) { return Of(host).found; }
+  // A process that has this name, by its own look-up, has come from there. The address is used for
+  // a pod's name, which name servers learn late, and for a name whose look-ups have all failed.
   void NoteHeard(const std::string& host, const asio::ip::address& address);
 
  private:
@@ -62,7 +65,7 @@ class Names {
 
   Name& Of(const std::string& host);
   void LookUp(const std::string& host, Name& name);
-  IpAddresses Known(const Name& name) const;
+  IpAddresses Known(const std::string& host, const Name& name) const;
   static void Tell(std::vector<std::weak_ptr<Listener>> listeners, absl::Status error,
                    IpAddresses known);
   void OnAnswer(const std::string& host, absl::StatusOr<IpAddresses> found);

@@ -27,16 +27,18 @@ class Heard final : public Names::Listener {
 class NamesTest : public ::testing::Test {
  protected:
   // What is known at once.
-  std::vector<std::string> Ask(const std::string& host = "kv-0") {
+  std::vector<std::string> Ask() { return Ask(host_); }
+  std::vector<std::string> Ask(const std::string& host) {
     std::vector<std::string> known;
     last_ = names_.Ask(host, heard_);
     for (const auto& address : last_.addresses) known.push_back(address.to_string());
     return known;
   }
   void NoteHeard(const std::string& address) {
-    names_.NoteHeard("kv-0", asio::ip::make_address(address));
+    names_.NoteHeard(host_, asio::ip::make_address(address));
   }
 
+  std::string host_ = "kv-0.db.shop.svc";
   testing::ManualClock clock_;
   NameScript script_;
   Names names_{std::make_unique<ScriptedNames>(script_), clock_};
@@ -89,7 +91,7 @@ TEST_F(NamesTest, ANameIsLookedUpOnceForAllAndNotTooOften) {
 TEST_F(NamesTest, AnAddressThatWorkedIsFirst) {
   Ask();
   script_.Find({"fd00::1", "10.0.0.1"});
-  names_.NoteOpened("kv-0", asio::ip::make_address("10.0.0.1"));
+  names_.NoteOpened(host_, asio::ip::make_address("10.0.0.1"));
   clock_.now += seconds(60);
   EXPECT_THAT(Ask(), ElementsAre("10.0.0.1", "fd00::1"));
   script_.Find({"fd00::1", "10.0.0.1"});
@@ -114,6 +116,21 @@ TEST_F(NamesTest, WhoeverWaitsForANameHearsAtOnceWhereItsServerCameFrom) {
   EXPECT_THAT(heard_->told, ElementsAre("10.0.0.7", "no answer"));
 }
 
+TEST_F(NamesTest, OutsideKubernetesASourceCountsOnlyWhileAllLookUpsHaveFailed) {
+  host_ = "kv-0.example";
+  NoteHeard("10.0.0.7");
+  EXPECT_THAT(Ask(), IsEmpty());
+  script_.Fail("no answer");
+  clock_.now += seconds(1);
+  EXPECT_THAT(Ask(), ElementsAre("10.0.0.7"));
+  script_.Find({"10.0.0.1"});
+  clock_.now += seconds(1);
+  EXPECT_THAT(Ask(), ElementsAre("10.0.0.1"));
+  script_.Fail("no answer");
+  NoteHeard("10.0.0.7");
+  EXPECT_THAT(Ask(), ElementsAre("10.0.0.1"));
+}
+
 TEST_F(NamesTest, PrepareAsksForWhatIsNotKnown) {
   names_.Prepare("kv-0");
   ASSERT_EQ(script_.pending.size(), 1u);
@@ -128,9 +145,9 @@ TEST_F(NamesTest, RemembersABoundedNumberOfNames) {
   script_.Find({"10.0.0.1"});
   for (size_t i = 0; i < Names::kMaxNames; ++i) {
     clock_.now += seconds(1);
-    names_.NoteHeard("kv-" + std::to_string(i), asio::ip::make_address("10.0.0.2"));
+    names_.NoteHeard("kv-" + std::to_string(i) + ".svc", asio::ip::make_address("10.0.0.2"));
   }
-  EXPECT_THAT(Ask("kv-1"), ElementsAre("10.0.0.2"));
+  EXPECT_THAT(Ask("kv-1.svc"), ElementsAre("10.0.0.2"));
   EXPECT_THAT(Ask("first"), IsEmpty());
 }
 

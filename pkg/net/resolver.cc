@@ -8,6 +8,13 @@ namespace {
 
 constexpr char kNameNotFound[] = "Domain name not found";
 
+// The kubelet lists a pod's own name with the cluster's domain.
+IpAddresses ListedAddresses(NameServers& servers, const std::string& host) {
+  IpAddresses listed = servers.InHostsFile(host);
+  if (!listed.empty() || !host.ends_with(".svc")) return listed;
+  return servers.InHostsFile(servers.ReadSearchList().FullNames(host).front());
+}
+
 }  // namespace
 
 Resolver::Resolver(std::unique_ptr<NameServers> servers, Executor& executor, const Clock& clock)
@@ -16,7 +23,7 @@ Resolver::Resolver(std::unique_ptr<NameServers> servers, Executor& executor, con
 bool Resolver::IsNoSuchName(const absl::Status& error) { return error.message() == kNameNotFound; }
 
 void Resolver::LookUp(const std::string& host, Done done) {
-  if (IpAddresses listed = servers_->InHostsFile(host); !listed.empty()) {
+  if (IpAddresses listed = ListedAddresses(*servers_, host); !listed.empty()) {
     return Tell(std::move(done), std::move(listed));
   }
   if (!HasRoomFor(host)) {

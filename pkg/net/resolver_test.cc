@@ -20,9 +20,11 @@ class ResolverTest : public ::testing::Test, public Executor {
    public:
     explicit Servers(ResolverTest& test) : test_(test) {}
     IpAddresses InHostsFile(const std::string& host) override {
-      return host == "listed" ? IpAddresses{asio::ip::make_address("10.9.9.9")} : IpAddresses{};
+      return host == "listed" || host == "own.svc.b"
+                 ? IpAddresses{asio::ip::make_address("10.9.9.9")}
+                 : IpAddresses{};
     }
-    SearchList ReadSearchList() override { return {.domains = {"a", "b"}}; }
+    SearchList ReadSearchList() override { return {.domains = test_.domains_}; }
     Question Ask(const std::string& name, IpFamily family, NameClient::Done done) override {
       const std::string question = name + (family == IpFamily::kV4 ? " A" : " AAAA");
       test_.asked_.push_back(question);
@@ -39,6 +41,8 @@ class ResolverTest : public ::testing::Test, public Executor {
    private:
     ResolverTest& test_;
   };
+
+  std::vector<std::string> domains_ = {"a", "b"};
 
   void Post(Task task) override { PostAfter({}, std::move(task)); }
   void PostAfter(std::chrono::nanoseconds delay, Task task) override {
@@ -228,6 +232,12 @@ TEST_F(ResolverTest, ItsEndDropsAllAnswers) {
   resolver_.reset();
   Pass(Millis(5000));
   EXPECT_EQ(answers_, 0);
+}
+
+TEST_F(ResolverTest, APodFindsItsOwnNameInTheHostsFile) {
+  domains_ = {"svc.b", "b"};
+  EXPECT_EQ(Find("own.svc"), "10.9.9.9");
+  EXPECT_TRUE(asked_.empty());
 }
 
 }  // namespace

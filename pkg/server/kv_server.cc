@@ -242,7 +242,7 @@ void KvServer::Weigh(const kv::ShardState& state, metapb::ReportRequest& report)
 
 void KvServer::Report() {
   std::shared_ptr<member::GroupMember> member = host().Use();
-  if (member == nullptr) return weigher_.StopLeading();
+  if (member == nullptr || member->replica().group().IsCopy()) return weigher_.StopLeading();
   KvReplica& replica = ReplicaOf(*member);
   if (!replica.leads()) {
     // The first call after an upgrade reads from the disk, and should not delay a leader's report.
