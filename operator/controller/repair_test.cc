@@ -25,6 +25,16 @@ class RepairTest : public ScalingFixture {
   }
 };
 
+TEST_F(RepairTest, TheAnswerOfAnotherPodCostsNoVolume) {
+  Found(2);
+  const Json before = Get(kube::kVolumeClaim, "data-my-shard-1-1");
+  servers_.servers[kFollower] = servers_.servers.at("my-shard-2-1.my-shard-2.shop.svc:8088");
+  servers_.servers[kFollower].set_role("quarantined");
+  Rounds(3);
+  EXPECT_EQ(Get(kube::kVolumeClaim, "data-my-shard-1-1"), before);
+  EXPECT_THAT(Message("Ready"), ::testing::Not(HasSubstr("quarantined")));
+}
+
 TEST_F(RepairTest, AVolumeGrowsWhileARestartWaitsForItsServer) {
   Found(1);
   on_start_ = [](Json& pod) { pod["status"].erase("conditions"); };

@@ -92,6 +92,19 @@ void AskGroups(Scope& scope, const Gids& gids) {
   std::move(servers.begin(), servers.end(), std::back_inserter(scope.servers));
 }
 
+// While DNS is late, a pod's name may lead to the pod that has taken over its IP address.
+void IgnoreStrangers(Scope& scope) {
+  for (Server& server : scope.servers) {
+    const catalog::Group* group = server.status ? scope.FindGroup(server.status->gid()) : nullptr;
+    if (group == nullptr) continue;
+    const auto is_elsewhere = [&](const catalog::Member& member) {
+      return member.id() == server.status->member_id() && member.uuid() == server.status->uuid() &&
+             member.address() != server.address && scope.At(member.address()) != nullptr;
+    };
+    if (std::ranges::any_of(group->members(), is_elsewhere)) server.status.reset();
+  }
+}
+
 // Query works with every release and without a leader. The leader's answer to ListMoves is newer.
 void AskMeta(Scope& scope) {
   if (!scope.IsFounded()) return;
@@ -177,6 +190,7 @@ Outcome AskServers(Scope& scope) {
   gids.insert(scope.roster.waiting.begin(), scope.roster.waiting.end());
   gids.insert(0);
   AskGroups(scope, gids);
+  IgnoreStrangers(scope);
   DropSurplus(scope, gids);
   return decided.ok() ? Done() : ApiError(decided);
 }

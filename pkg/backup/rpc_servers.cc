@@ -119,6 +119,7 @@ Servers::Replies<Reply> RpcServers::CallAll(Channels& channels, Method<Request, 
     if (status.ok()) {
       replies.emplace_back(std::move(one.reply));
     } else {
+      channels.Doubt(one.server->address);
       replies.emplace_back(absl::IsCancelled(status) && !stopping
                                ? absl::UnavailableError(status.message())
                                : status);

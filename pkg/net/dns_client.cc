@@ -11,6 +11,7 @@
 
 #include "pkg/base/mutex.h"
 #include "pkg/net/asio_executor.h"
+#include "pkg/net/move_counter.h"
 #include "pkg/net/name_client.h"
 #include "pkg/net/name_relay.h"
 #include "pkg/net/resolver.h"
@@ -50,6 +51,8 @@ class ProcessResolver {
     });
   }
 
+  uint64_t MovesOf(const std::string& host) const { return resolver_.MovesOf(host); }
+
   std::optional<uint16_t> RelayPort() {
     MutexLock lock(mu_);
     if (relay_ == nullptr) relay_ = NameRelay::Open(io_, resolver_);
@@ -72,7 +75,7 @@ class ProcessResolver {
   }
 
   asio::io_context io_;
-  LoopResolver resolver_{io_, ""};
+  MoveCounter resolver_{std::make_unique<LoopResolver>(io_, "")};
   Mutex mu_;
   std::unique_ptr<NameRelay> relay_ ABSL_GUARDED_BY(mu_);
   std::thread thread_;
@@ -132,6 +135,12 @@ bool IsInHostsFile(const std::string& host) {
   asio::io_context unused;
   return !NewNameServers(unused, "")->InHostsFile(host).empty();
 }
+
+void RefreshName(const std::string& host) {
+  ProcessResolver::Get().LookUp(host, [](const absl::StatusOr<IpAddresses>&) {});
+}
+
+uint64_t MovesOf(const std::string& host) { return ProcessResolver::Get().MovesOf(host); }
 
 std::optional<uint16_t> NameRelayPort() { return ProcessResolver::Get().RelayPort(); }
 

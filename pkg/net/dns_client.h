@@ -11,6 +11,11 @@ namespace kdb::net {
 // Whether /etc/hosts lists it. Thread-safe.
 bool IsInHostsFile(const std::string& host);
 
+// Starts a look-up that only serves MovesOf. Thread-safe.
+void RefreshName(const std::string& host);
+// MoveCounter::MovesOf, over all look-ups of this process. Thread-safe.
+uint64_t MovesOf(const std::string& host);
+
 // The UDP port of this process's relay on 127.0.0.1, which the first call opens. Nothing if it
 // cannot be opened now. Thread-safe.
 std::optional<uint16_t> NameRelayPort();

@@ -12,6 +12,7 @@
 #include "pkg/base/mutex.h"
 #include "pkg/rpc/channel.h"
 #include "pkg/rpc/credentials.h"
+#include "pkg/rpc/name_watch.h"
 
 namespace kdb::rpc {
 
@@ -29,7 +30,7 @@ class Connections {
 
   // At most `limit` are kept. One that fails to connect for `renew_after` is made anew: gRPC would
   // look a name up ever more rarely, in the end every two minutes.
-  // So is one whose certificates have been replaced.
+  // So is one whose certificates have been replaced, or whose name has moved to another address.
   Connections(std::string purpose, size_t limit, tls::Policy tls = {},
               std::chrono::milliseconds renew_after = std::chrono::seconds(1))
       : purpose_(std::move(purpose)),
@@ -43,14 +44,15 @@ class Connections {
     const auto context = DialingContext(tls_);
     MutexLock lock(mu_);
     auto it = connections_.find(address);
-    if (it != connections_.end() && it->second->context == context && !Failed(*it->second, now)) {
-      return it->second;
+    if (it != connections_.end() && it->second.connection->context == context &&
+        Serves(it->second, now)) {
+      return it->second.connection;
     }
     if (it == connections_.end() && connections_.size() >= limit_) connections_.clear();
     const std::shared_ptr<grpc::Channel> channel = NewChannel(address, purpose_, tls_);
     std::shared_ptr<const Connection> connection(
         new Connection{address, channel, Service::NewStub(channel), now, context});
-    connections_[address] = connection;
+    connections_.insert_or_assign(address, Kept{connection, NameWatch(address, now)});
     return connection;
   }
 
@@ -60,10 +62,26 @@ class Connections {
     connections_.erase(address);
   }
 
+  // The server has refused a call, and may be a stranger. Unlike Forget, this keeps the channel
+  // until the name has another address, so it does no harm while name servers are down.
+  void Doubt(const std::string& address) {
+    MutexLock lock(mu_);
+    const auto it = connections_.find(address);
+    if (it != connections_.end()) it->second.name.Doubt(std::chrono::steady_clock::now());
+  }
+
  private:
-  bool Failed(const Connection& connection, std::chrono::steady_clock::time_point now) const {
-    return now - connection.made >= renew_after_ &&
-           connection.channel->GetState(/*try_to_connect=*/false) == GRPC_CHANNEL_TRANSIENT_FAILURE;
+  struct Kept {
+    std::shared_ptr<const Connection> connection;
+    NameWatch name;
+  };
+
+  bool Serves(Kept& kept, std::chrono::steady_clock::time_point now) const {
+    if (now - kept.connection->made < renew_after_) return true;
+    const auto state = kept.connection->channel->GetState(/*try_to_connect=*/false);
+    if (state == GRPC_CHANNEL_TRANSIENT_FAILURE) return false;
+    if (state != GRPC_CHANNEL_READY) kept.name.Doubt(now);
+    return state == GRPC_CHANNEL_CONNECTING || !kept.name.HasMoved(now);
   }
 
   const std::string purpose_;
@@ -71,7 +89,7 @@ class Connections {
   const tls::Policy tls_;
   const std::chrono::milliseconds renew_after_;
   Mutex mu_;
-  std::map<std::string, std::shared_ptr<const Connection>> connections_ ABSL_GUARDED_BY(mu_);
+  std::map<std::string, Kept> connections_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace kdb::rpc

@@ -276,6 +276,7 @@ absl::StatusOr<Reply> MetaClient::Run(grpc::Status (AnyStub::*method)(grpc::Clie
     const std::shared_ptr<const Server> server = connections_.To(Present());
     absl::Status status = Try(*server, method, request, deadline, &reply, &hint);
     if (status.ok()) return reply;
+    connections_.Doubt(server->address);
     if (MayRetry(status)) {
       strangers = 0;  // this one may be the cluster's
     } else if (hint.empty() && (!IsStranger(*server, status, cluster_id, deadline) ||
