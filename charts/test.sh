@@ -24,6 +24,15 @@ check() {
   fi
 }
 
+# with_digest CHART OPTION...: Flux appends a digest to the chart's version, but a label may have no plus sign.
+with_digest() {
+  local dir
+  dir=$(mktemp -d)
+  "$helm" package "$1" --version 1.0.0+4fda46fd8c4e --destination "$dir" >/dev/null
+  check "$1, a version with a digest" "$dir"/*.tgz "${@:2}"
+  rm -r "$dir"
+}
+
 # monitored KIND CHART: there is an object of that kind, of the Prometheus operator, exactly where the API server knows it.
 monitored() {
   local kind=$1 chart=$2 with without
@@ -105,6 +114,9 @@ check "operator, own values" eraftkdb-operator --set crd.create=false
 check "operator, all values" eraftkdb-operator --values testdata/operator-all.yaml
 check "cluster, own values" eraftkdb
 check "cluster, all values" eraftkdb --values testdata/cluster-all.yaml
+check "cluster, production values" eraftkdb --values ../manifests/examples/production.yaml
+with_digest eraftkdb
+with_digest eraftkdb-operator --set crd.create=false
 monitored PodMonitor eraftkdb-operator
 monitored PrometheusRule eraftkdb-operator
 monitored PodMonitor eraftkdb

@@ -32,8 +32,9 @@ OPERATOR_CHART = pathlib.Path("charts/eraftkdb-operator")
 OPERATOR = pathlib.Path("manifests/operator.yaml")
 # The files that repeat the version, and the text before it.
 VERSIONED = [CLUSTER_CHART / "Chart.yaml", OPERATOR_CHART / "Chart.yaml", OPERATOR, pathlib.Path("manifests/sample.yaml"),
-             pathlib.Path("README.md"), pathlib.Path("compose.yaml"), pathlib.Path("compose.replicas.yaml")]
-BEFORE_VERSION = r'^version: |^appVersion: |app\.kubernetes\.io/version: "|/eraftkdb:|\bVERSION=|^Version '
+             pathlib.Path("README.md"), pathlib.Path("compose.yaml"), pathlib.Path("compose.replicas.yaml"),
+             *sorted(pathlib.Path("manifests/examples").glob("*.yaml"))]
+BEFORE_VERSION = r'^version: |^appVersion: |app\.kubernetes\.io/version: "|/eraftkdb:|\bVERSION=|^Version |^ +tag: |targetRevision: '
 VERSION = rf"({BEFORE_VERSION})\d+\.\d+\.\d+"
 
 Schema = dict[str, Any]

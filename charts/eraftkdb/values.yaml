@@ -14,6 +14,8 @@ meta:
     size: 1Gi
     # Empty: the default class of Kubernetes.
     className: ""
+    # Annotations of the PVCs.
+    annotations: {}
   # A missing request is the limit. A missing memory limit is the request, and at least 512Mi.
   resources: {}
   # Applied on top of the top-level podTemplate, like shards.podTemplate and proxy.podTemplate.
@@ -34,6 +36,7 @@ shards:
   storage:
     size: 10Gi
     className: ""
+    annotations: {}
   resources: {}
   podTemplate: {labels: {}, annotations: {}, spec: {}}
 
@@ -46,6 +49,8 @@ databases: []
 proxy:
   # 2 by default. Omit this value if `kubectl scale` or an autoscaler sets it: upgrades then keep that number.
   # replicas: 2
+  # 1: an old proxy stops first in a rolling restart, for nodes without room for one more.
+  # maxUnavailable: 0
   resources: {}
   podTemplate: {labels: {}, annotations: {}, spec: {}}
   service:
@@ -54,6 +59,12 @@ proxy:
     annotations: {}
     # nodePort: 30379
     loadBalancerSourceRanges: []
+    # loadBalancerClass: service.k8s.aws/nlb
+    # ipFamilyPolicy: PreferDualStack
+    # ipFamilies: [IPv6, IPv4]
+    # externalTrafficPolicy: Local
+    # internalTrafficPolicy: Cluster
+    # trafficDistribution: PreferClose
 
 # Clients need a password. By default the operator generates one.
 auth:
@@ -147,6 +158,7 @@ backup:
   # The newest backup and the last verification are overdue at these ages.
   maxAge: 26h
   maxVerifyAge: 8d
+  # anyArchitecture: true  # verify and recover on a different CPU architecture
   # Temporary space for the largest shard group, while it is verified. An empty size: the node's disk.
   scratch: {size: "", className: ""}
   resources: {}
@@ -194,6 +206,12 @@ rescue: {}
 #   acceptDataLoss: TOKEN
 #   acceptEmptySlots: TOKEN  # slots without any copy become empty
 #   chooseAgain: TOKEN       # the chosen copy is lost too
+
+# Nodes or Zones: no node or zone gets the majority of a group. Set one of these in production.
+# placement: Preferred
+
+# AlwaysAllow: a pod that is not ready never blocks a drain.
+# unhealthyPodEvictionPolicy: IfHealthyBudget
 
 # How long a node may be unavailable before its members get new volumes on other nodes, or Never.
 replacementDelay: 10m

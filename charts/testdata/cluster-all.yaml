@@ -12,7 +12,7 @@ shards:
   balance: Auto
   balanceLeaders: false
   replicas: 5
-  storage: {size: 1Ti, className: fast}
+  storage: {size: 1Ti, className: fast, annotations: {example.com/iops: "9000"}}
   resources: {requests: {cpu: 2, memory: 4Gi}, limits: {memory: 4294967296}}
 databases:
   - {number: 1, maxSize: 4294967296}
@@ -20,7 +20,18 @@ databases:
 proxy:
   replicas: 5
   resources: {limits: {cpu: 1.5}}
-  service: {type: LoadBalancer, annotations: {example.com/internal: "true"}, nodePort: 30379, loadBalancerSourceRanges: [10.0.0.0/8]}
+  maxUnavailable: 1
+  service:
+    type: LoadBalancer
+    annotations: {example.com/internal: "true"}
+    nodePort: 30379
+    loadBalancerSourceRanges: [10.0.0.0/8]
+    loadBalancerClass: example.com/balancer
+    ipFamilyPolicy: PreferDualStack
+    ipFamilies: [IPv6, IPv4]
+    externalTrafficPolicy: Local
+    internalTrafficPolicy: Local
+    trafficDistribution: PreferClose
   podTemplate: {labels: {tier: front}}
 auth: {disabled: true, usersSecretName: acl, proxyAdmin: false}
 config:
@@ -54,6 +65,7 @@ backup:
   verifySchedule: 0 4 * * 0
   maxAge: 90m
   maxVerifyAge: 15d
+  anyArchitecture: true
   scratch: {size: 100Gi, className: fast}
   resources: {requests: {cpu: 0.5}}
   podTemplate: {labels: {tier: batch}}
@@ -78,6 +90,8 @@ import:
   maxSpool: 10Gi
   scratch: {size: 50Gi, className: fast}
   resources: {requests: {cpu: 0.5}}
+placement: Zones
+unhealthyPodEvictionPolicy: AlwaysAllow
 replacementDelay: Never
 moveMembers: true
 hibernate: true

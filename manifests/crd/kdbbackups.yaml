@@ -8,6 +8,7 @@ metadata:
   annotations:
     # `helm uninstall` keeps it: KDBBackups that were applied again would run again.
     helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
 spec:
   group: kdb.eraft.io
   scope: Namespaced

@@ -10,6 +10,7 @@ metadata:
   annotations:
     # `helm uninstall` keeps it: without it, Kubernetes would delete every cluster.
     helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
 spec:
   group: kdb.eraft.io
   scope: Namespaced
@@ -104,7 +105,8 @@ spec:
             - rule: >-
                 self.spec.__import__.step != 'Done' || oldSelf.spec.__import__.step == 'Done' ||
                 self.spec.__import__.from == '' || oldSelf.spec.__import__.from == '' ||
-                has(oldSelf.status.__import__) && has(oldSelf.status.__import__.clientsMayMove)
+                has(oldSelf.status.__import__) && (has(oldSelf.status.__import__.clientsMayMove) ||
+                has(oldSelf.status.__import__.cutoverStarted) && oldSelf.status.__import__.phase == 'Unknown')
               fieldPath: .spec.import.step
               message: "clients may not move yet: set Switch, wait until status.import.phase is ClientsMayMove, move them, and then set Done"
           properties:
@@ -173,6 +175,15 @@ spec:
                           type: string
                           maxLength: 253
                           default: ""
+                        annotations: &claimAnnotations
+                          description: >-
+                            Annotations of the members' PVCs, for example for a CSI driver. A change also applies to existing
+                            PVCs.
+                          type: object
+                          default: {}
+                          maxProperties: 64
+                          additionalProperties:
+                            type: string
                     resources: &resources
                       description: >-
                         CPU and memory of each pod, as in any container. By default a pod requests 100m of CPU and 256Mi of
@@ -290,6 +301,7 @@ spec:
                           default: 10Gi
                           x-kubernetes-validations: *size
                         className: *className
+                        annotations: *claimAnnotations
                     resources: *resources
                     podTemplate:
                       description: Additions to the pods of the shard groups, on top of spec.podTemplate.
@@ -351,6 +363,14 @@ spec:
                       minimum: 0
                       maximum: 1000
                       default: 2
+                    maxUnavailable:
+                      description: >-
+                        Number of old proxies that may stop before their successors are ready, in a rolling restart. The default,
+                        0, needs room for one more proxy.
+                      type: integer
+                      format: int32
+                      minimum: 0
+                      maximum: 1000
                     resources: *resources
                     podTemplate:
                       description: Additions to the pods of the proxies, on top of spec.podTemplate.
@@ -366,6 +386,12 @@ spec:
                           message: "nodePort needs the type NodePort or LoadBalancer"
                         - rule: "!has(self.loadBalancerSourceRanges) || size(self.loadBalancerSourceRanges) == 0 || self.type == 'LoadBalancer'"
                           message: "loadBalancerSourceRanges needs the type LoadBalancer"
+                        - rule: "!has(self.loadBalancerClass) || self.type == 'LoadBalancer'"
+                          message: "loadBalancerClass needs the type LoadBalancer"
+                        - rule: "!has(self.externalTrafficPolicy) || self.type != 'ClusterIP'"
+                          message: "externalTrafficPolicy needs the type NodePort or LoadBalancer"
+                        - rule: "!has(self.ipFamilies) || size(self.ipFamilies) < 2 || has(self.ipFamilyPolicy) && self.ipFamilyPolicy != 'SingleStack'"
+                          message: "two ipFamilies need the ipFamilyPolicy PreferDualStack or RequireDualStack"
                       properties:
                         type:
                           description: >-
@@ -382,6 +408,43 @@ spec:
                           format: int32
                           minimum: 1
                           maximum: 65535
+                        loadBalancerClass:
+                          description: >-
+                            Class of the load balancer, such as service.k8s.aws/nlb. A load balancer cannot change its class, so
+                            delete the Service after a change. The new Service has new addresses.
+                          type: string
+                          minLength: 1
+                          maxLength: 317
+                        ipFamilyPolicy:
+                          description: >-
+                            Whether the Service gets addresses of one or both IP families. A new Service gets one by default.
+                          type: string
+                          enum: [SingleStack, PreferDualStack, RequireDualStack]
+                        ipFamilies:
+                          description: >-
+                            IP families of the Service, IPv4 or IPv6 or both. To change the first family, also delete the Service.
+                          type: array
+                          maxItems: 2
+                          items:
+                            type: string
+                            enum: [IPv4, IPv6]
+                        externalTrafficPolicy:
+                          description: >-
+                            Routing of external clients. Local uses only nodes that have a proxy, and keeps the clients'
+                            addresses.
+                          type: string
+                          enum: [Cluster, Local]
+                        internalTrafficPolicy:
+                          description: Routing of clients inside Kubernetes. With Local, a client needs a proxy on its own node.
+                          type: string
+                          enum: [Cluster, Local]
+                        trafficDistribution:
+                          description: >-
+                            Preference for nearby proxies, such as PreferClose for the client's zone. The field needs Kubernetes
+                            1.31.
+                          type: string
+                          minLength: 1
+                          maxLength: 63
                         loadBalancerSourceRanges:
                           description: The networks that the load balancer admits, such as 10.0.0.0/8. Empty means all.
                           type: array
@@ -756,6 +819,11 @@ spec:
                       maxLength: 8
                       default: 8d
                       x-kubernetes-validations: *age
+                    anyArchitecture:
+                      description: >-
+                        Lets verifications and quorum-loss recoveries replay the log on any CPU architecture, also if the shard
+                        groups have several. Some floating-point results may differ. Off by default.
+                      type: boolean
                     scratch: &scratch
                       description: >-
                         Temporary space for a verification or restore, which must fit the largest shard group. On the node's disk,
@@ -764,7 +832,7 @@ spec:
                       default: {}
                       properties: &scratchFields
                         size:
-                          description: Size of each pod's scratch volume, such as 100Gi. If empty, the pod uses the node's disk.
+                          description: Size of each pod's scratch volume, such as 100Gi. If empty, the pod uses the node's disk. GKE Autopilot needs a size.
                           type: string
                           maxLength: 32
                           default: ""
@@ -965,6 +1033,18 @@ spec:
                       type: string
                       maxLength: 16384
                       x-kubernetes-validations: *token
+                placement:
+                  description: >-
+                    How the members of each group are kept apart. With Nodes or Zones, a pod stays Pending rather than give one
+                    node or zone a majority. The default, Preferred, also works on one node. A change restarts no pod.
+                  type: string
+                  enum: [Preferred, Nodes, Zones]
+                unhealthyPodEvictionPolicy:
+                  description: >-
+                    Policy of all PodDisruptionBudgets. With AlwaysAllow, a pod that is not ready never blocks a drain, even if
+                    its group needs that member. The default is IfHealthyBudget.
+                  type: string
+                  enum: [IfHealthyBudget, AlwaysAllow]
                 replacementDelay:
                   description: >-
                     How long a node may be unavailable before its members get new volumes on other nodes, such as 30s, 10m or
@@ -1038,6 +1118,12 @@ spec:
                     message:
                       description: The state in words, with the server or proxy that finalization waits for.
                       type: string
+                architectures:
+                  description: >-
+                    CPU architecture of each shard group, by the group's number. The group's pods stay on that architecture.
+                  type: object
+                  additionalProperties:
+                    type: string
                 passwordSecret:
                   description: Name of the Secret with the password. The operator does not recreate this Secret if it is deleted.
                   type: string
@@ -1175,6 +1261,9 @@ spec:
                       description: Estimated seconds until the current phase ends.
                       type: integer
                       format: int64
+                    cutoverStarted:
+                      description: True once the operator has told the running pod to start the cutover.
+                      type: boolean
                     clientsMayMove:
                       description: True from the phase ClientsMayMove on. No new Job starts then.
                       type: boolean
@@ -1422,6 +1511,7 @@ spec:
                     BackupHealthy is True when backups are recent and the last ones did not fail; only with spec.backup.
                     DatabasesLimited is True when the limits of spec.databases are in force.
                     Balanced is True when the balancer has nothing to move; only while it is on.
+                    SourcePaused is True while a cutover pauses the source's writes; only with spec.import.
                     Stalled is True when somebody has to act.
                     SoleOperator is False while two operators watch the cluster, and absent otherwise.
                     Unknown means that the operator could not find out.

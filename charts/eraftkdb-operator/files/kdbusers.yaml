@@ -8,6 +8,7 @@ metadata:
   annotations:
     # `helm uninstall` keeps it: without it, the next operator would remove every declared user.
     helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
 spec:
   group: kdb.eraft.io
   scope: Namespaced

@@ -6,7 +6,7 @@
 app.kubernetes.io/name: eraftkdb
 app.kubernetes.io/instance: {{ include "cluster.name" . | quote }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
-helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
+helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" | trunc 63 | trimAll "-_." }}
 {{- with omit (.Values.commonLabels | default dict) "helm.sh/chart" }}
 {{ toYaml . }}
 {{- end }}

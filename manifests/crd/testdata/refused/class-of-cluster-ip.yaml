@@ -1,0 +1,7 @@
+# loadBalancerClass needs the type
+apiVersion: kdb.eraft.io/v1alpha1
+kind: KDBCluster
+metadata: {name: my}
+spec:
+  image: eraftkdb/eraftkdb:0.1.0
+  proxy: {service: {loadBalancerClass: example.com/lb}}

@@ -1,0 +1,7 @@
+# Unsupported value
+apiVersion: kdb.eraft.io/v1alpha1
+kind: KDBCluster
+metadata: {name: my}
+spec:
+  image: eraftkdb/eraftkdb:0.1.0
+  placement: Racks
