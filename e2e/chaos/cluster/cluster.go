@@ -137,7 +137,8 @@ func (c *Cluster) publishNames() error {
 	for host := 1; host <= hosts; host++ {
 		text += c.Network.Address(host) + " " + hostName(host) + "\n"
 	}
-	if err := sandbox.CoverFile("/etc/resolv.conf", "nameserver 127.0.0.1\n"); err != nil && !os.IsNotExist(err) {
+	// The network has no name server, and gRPC would wait for one.
+	if err := sandbox.CoverFile("/etc/nsswitch.conf", "hosts: files\n"); err != nil && !os.IsNotExist(err) {
 		return err
 	}
 	return sandbox.CoverFile("/etc/hosts", text)
