@@ -198,7 +198,7 @@ std::string MemberTable(const std::vector<MemberRow>& rows) {
     for (const std::string& host : row.second_runs) {
       text += fmt::format(
           "member {} at {}: a second process at {} claims to be this member, and is ignored: stop "
-          "that process if it runs on a copy of the disk\n",
+          "it if it runs on a copy of the disk, or else check DNS and the network\n",
           row.id, row.address, Printable(host));
     }
     if (row.trouble.empty()) continue;

@@ -201,8 +201,8 @@ void GroupView::SetOriginal(const std::string& address) {
 
 bool GroupView::IsCopy() const {
   MutexLock lock(mu_);
-  const catalog::Member* self = FindLocked(self_);
-  return !original_.empty() && self != nullptr && self->address() == original_;
+  const catalog::Member* self = original_.empty() ? nullptr : FindLocked(self_);
+  return self != nullptr && self->address() == original_;
 }
 
 void GroupView::NoteLevel(raft::NodeId id, uint32_t level) {

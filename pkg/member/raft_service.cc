@@ -107,20 +107,19 @@ class RaftService::Reader final : public net::Handler {
   void Wait() {
     const Time::time_point now = Time::now();
     if (!put_off_at_) put_off_at_ = now;
-    std::optional<SecondRun> second;
-    if (now - *put_off_at_ >= service_.patience_) {
-      second = {.id = hello_->from_id(), .host = WithoutPort(connection_->peer())};
-      DropHeld();
-      service_.refusals_.Warn(
-          fmt::format("ignoring {} from {}: that process does not answer at the member's address. "
-                      "Stop the process if it runs on a copy of the disk; if the member has moved, "
-                      "correct its DNS record or run kdbctl member update",
-                      NameOf(hello_->cluster_id(), hello_->gid(), second->id, hello_->from_uuid()),
-                      second->host),
-          now);
-    }
     MutexLock lock(service_.mu_);
-    service_.put_off_[this] = std::move(second);
+    std::optional<SecondRun>& second = service_.put_off_[this];
+    if (now - *put_off_at_ < service_.patience_) return;
+    DropHeld();
+    if (second) return;
+    second = {.id = hello_->from_id(), .host = WithoutPort(connection_->peer())};
+    service_.refusals_.Warn(
+        fmt::format("ignoring {} from {}: this server does not reach that process at the member's "
+                    "address. If the process runs on a copy of the disk, stop it. Otherwise check "
+                    "DNS and the network, or run kdbctl member update",
+                    NameOf(hello_->cluster_id(), hello_->gid(), second->id, hello_->from_uuid()),
+                    second->host),
+        now);
   }
 
   void EndWait() {
@@ -210,6 +209,7 @@ void RaftService::Reconsider() {
     MutexLock lock(mu_);
     for (const auto& [reader, _] : put_off_) readers.push_back(reader);
   }
+  // A reader ends only in a later task of this loop.
   for (Reader* reader : readers) reader->Reconsider();
 }
 
