@@ -131,9 +131,13 @@ std::unique_ptr<NameClient> NewDnsClient(asio::io_context& io, std::string serve
   return std::make_unique<LoopResolver>(io, std::move(servers));
 }
 
-bool IsInHostsFile(const std::string& host) {
+std::vector<std::string> IpsInHostsFile(const std::string& host) {
   asio::io_context unused;
-  return !NewNameServers(unused, "")->InHostsFile(host).empty();
+  const IpAddresses listed = NewNameServers(unused, "")->InHostsFile(host);
+  std::vector<std::string> ips;
+  ips.reserve(listed.size());
+  for (const asio::ip::address& ip : listed) ips.push_back(ip.to_string());
+  return ips;
 }
 
 void RefreshName(const std::string& host) {

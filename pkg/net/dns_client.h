@@ -5,11 +5,12 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace kdb::net {
 
-// Whether /etc/hosts lists it. Thread-safe.
-bool IsInHostsFile(const std::string& host);
+// The IP addresses that /etc/hosts lists for it. Thread-safe.
+std::vector<std::string> IpsInHostsFile(const std::string& host);
 
 // Starts a look-up that only serves MovesOf. Thread-safe.
 void RefreshName(const std::string& host);

@@ -6,6 +6,7 @@
 #include <cstdlib>
 #include <optional>
 #include <string_view>
+#include <vector>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/cord.h"
@@ -70,6 +71,19 @@ bool IsName(const std::string& address) {
          std::any_of(address.begin(), address.end(), absl::ascii_isalpha);
 }
 
+// If /etc/hosts lists only one family, gRPC would wait for DNS to answer for the other one.
+std::optional<std::string> ListedTarget(const std::vector<std::string>& ips,
+                                        const std::string& port) {
+  const bool v6 = absl::StrContains(ips.front(), ':');
+  std::string target = v6 ? "ipv6:" : "ipv4:";
+  for (const std::string& ip : ips) {
+    if (absl::StrContains(ip, ':') != v6) return std::nullopt;
+    target += v6 ? fmt::format("[{}]:{},", ip, port) : fmt::format("{}:{},", ip, port);
+  }
+  target.pop_back();
+  return target;
+}
+
 // Sends gRPC's look-ups to this process's resolver. On its own, gRPC waits for both families
 // through the whole search list, in every channel. Nothing: gRPC gets the address as it is.
 std::optional<std::string> TargetOf(const std::string& address) {
@@ -81,7 +95,8 @@ std::optional<std::string> TargetOf(const std::string& address) {
     return std::nullopt;
   }
   // gRPC asks no name server, and so no relay, if /etc/nsswitch.conf has only `files`.
-  if (net::IsInHostsFile(where->host)) return std::nullopt;
+  if (auto ips = net::IpsInHostsFile(where->host); !ips.empty())
+    return ListedTarget(ips, where->port);
   // That resolver refuses a target with a name server.
   const char* resolver = std::getenv("GRPC_DNS_RESOLVER");  // NOLINT(concurrency-mt-unsafe)
   if (resolver != nullptr && absl::EqualsIgnoreCase(resolver, "native")) return std::nullopt;
