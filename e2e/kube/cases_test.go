@@ -47,6 +47,8 @@ var cases = []struct {
 	{"mistakes", takeMistakesBack},             // with Helm and with server-side apply
 	{"drain", drainDuringRoll},                 // without an error
 	{"lostnode", loseNode},                     // for good, and the operator is killed in the repair
+	{"zones", keepZonesApart},                  // one is late, and then fails
+	{"copied", runCopiedVolumes},               // in a second namespace
 	{"replicas", growAndShrink},                // 3, 5, 3
 	{"moves", moveMembers},                     // to free nodes, and to another storage class
 	{"large", writeLargeValues},                // into default pods

@@ -5,7 +5,7 @@ import "strings"
 // moveMembers starts a cluster on one node. Its pods then spread, and its members take another storage class.
 func moveMembers(e *env) {
 	const class = "e2e-other"
-	workers := strings.Fields(e.kubectl("get", "nodes", "--selector=!node-role.kubernetes.io/control-plane", "--output=name"))
+	workers := e.workers()
 	uncordon := append([]string{"kubectl", "uncordon"}, workers[1:]...)
 	defer e.atEnd(uncordon, []string{"kubectl", "delete", "storageclass", class, "--ignore-not-found"})
 	e.run(append([]string{"kubectl", "cordon"}, workers[1:]...)...)

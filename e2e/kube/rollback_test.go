@@ -85,6 +85,17 @@ func rollBadChangesBack(e *env) {
 		}
 		return "not yet"
 	})
+
+	// A lost pod returns with the template that worked.
+	e.kubectl("delete", "pod", leader.Metadata.Name)
+	e.until(recovery, leader.Metadata.Name+" has returned", func() string {
+		for _, pod := range e.pods(component("shard")) {
+			if pod.Metadata.Name == leader.Metadata.Name && pod.Ready() {
+				return ""
+			}
+		}
+		return e.kdb("my").Trouble() + "."
+	})
 	t.judge()
 }
 
