@@ -139,17 +139,23 @@ class FakeApi final : public Api {
     }
     store.Replace(kNode, "", List(kNode, {})->at("items"));
   }
-  // Does the same faster, for a store that only these two functions have changed.
-  void SyncChanges(kube::Store& store) {
+  // Does the same faster, for a store that only these two functions have changed. Changes of the
+  // `late` kinds wait for a later call. Returns the kinds in which the store is now behind.
+  std::set<Kind> SyncChanges(kube::Store& store, const std::set<Kind>& late) {
+    std::set<Kind> behind;
     for (const Key& key : std::exchange(changed_, {})) {
       const auto& [kind, ns, name] = key;
       const Json* object = Find(kind, ns, name);
-      if (object != nullptr && IsWatched(kind, *object)) {
+      if (late.contains(kind)) {
+        changed_.insert(key);
+        behind.insert(kind);
+      } else if (object != nullptr && IsWatched(kind, *object)) {
         store.Put(kind, *object);
       } else if (const Object old = store.Get(kind, ns, name)) {
         store.Remove(kind, *old);
       }
     }
+    return behind;
   }
   // Null if there is none. It is valid until the object is deleted.
   const Json* Find(const Kind& kind, const std::string& ns, const std::string& name) const {

@@ -7,8 +7,9 @@
 #include "operator/resources/names.h"
 #include "operator/resources/quantity.h"
 #include "operator/simulation/controllers.h"
-#include "operator/simulation/kubelets.h"
+#include "operator/simulation/pods.h"
 #include "operator/simulation/sharing.h"
+#include "operator/simulation/storage.h"
 #include "operator/tasks/jobs.h"
 #include "operator/tasks/pods.h"
 
@@ -65,7 +66,7 @@ bool CostsMajority(const World& world, const Json& claim) {
   for (const catalog::Member& member : group->members()) {
     if (member.role() == catalog::Member::LEARNER) continue;
     ++voters;
-    const std::string pod = member.address().substr(0, member.address().find('.'));
+    const std::string pod = PodOfMember(member);
     const Json* its = world.Find(kube::kVolumeClaim, resources::ClaimName(pod));
     if (!world.servers.Runs(member) || its == nullptr || kube::IsDeleting(*its)) continue;
     votes |= member.id() == volume->member;
@@ -79,6 +80,7 @@ std::string FaultOfPod(const World& world, const Json& pod) {
   const Json& spec = world.Cluster()["spec"];
   if (pod["spec"]["containers"][0]["image"] != spec["image"]) return "image";
   const Json* claim = world.Find(kube::kVolumeClaim, ClaimOfPod(pod));
+  if (claim != nullptr && IsOutdated(pod, spec)) return "template";
   if (claim == nullptr || !kube::At<bool>(spec, "/moveMembers", false)) return "";
   const Json& storage = spec[tasks::GroupOfObject(pod) == 0 ? "meta" : "shards"]["storage"];
   const std::string wanted = TextAt(storage, "/className");
@@ -96,7 +98,7 @@ std::string FaultOfGroup(const World& world, uint64_t gid) {
     if (!world.servers.Runs(member) || !world.servers.IsReady(member.address())) {
       return member.address() + " does not work";
     }
-    const std::string pod = member.address().substr(0, member.address().find('.'));
+    const std::string pod = PodOfMember(member);
     const Json& claim = *world.Find(kube::kVolumeClaim, resources::ClaimName(pod));
     if (kube::IsDeleting(claim)) return NameOf(claim) + " is being deleted";
     if (group.state() == catalog::Group::LEAVING) continue;  // its members do not move
@@ -157,6 +159,26 @@ void CheckReady(World& world) {
   }
 }
 
+void CheckFaultTolerant(World& world) {
+  const Json& cluster = world.Cluster();
+  if (TextAt(kube::ConditionOf(cluster, "FaultTolerant"), "/status") != "True") return;
+  const char* key = TextAt(cluster, "/spec/placement") == "Zones" ? kZoneKey : kHostKey;
+  tasks::Gids gids = tasks::SlotOwners(world.servers.catalog);
+  gids.insert(0);
+  for (const uint64_t gid : gids) {
+    std::map<std::string, int> counts;
+    const catalog::Group& group = *world.servers.Find(gid);
+    for (const catalog::Member& member : group.members()) {
+      const Json* pod = world.Find(kube::kPod, PodOfMember(member));
+      if (pod == nullptr || !world.servers.Runs(member) || !tasks::IsReady(*pod)) continue;
+      if (2 * ++counts[kube::LabelOf(*world.Find(kube::kNode, NodeOfPod(*pod)), key)] >
+          group.members_size()) {
+        world.Violate(fmt::format("FaultTolerant, although one place has most of group {}", gid));
+      }
+    }
+  }
+}
+
 void CheckBackupHealthy(World& world) {
   if (TextAt(kube::ConditionOf(world.Cluster(), "BackupHealthy"), "/status") != "True") return;
   for (const Json* job : world.All(kube::kJob)) {
@@ -184,7 +206,7 @@ void CheckSpecIsReached(World& world) {
   }
   int proxies = 0;
   for (const Json* pod : world.All(kube::kPod)) {
-    if (resources::IsOfBackups(*pod) || !tasks::IsReady(*pod)) continue;
+    if (resources::IsOfBackups(*pod) || IsPlaceholder(*pod) || !tasks::IsReady(*pod)) continue;
     proxies += NameOf(*pod).starts_with("my-proxy");
     const std::string fault = FaultOfPod(world, *pod);
     if (!fault.empty())

@@ -12,6 +12,7 @@ void CheckDeletion(World& world, const kube::Kind& kind, const Json& object);
 void CheckRescue(World& world);
 // Runs after a whole pass, with the objects that the pass saw.
 void CheckReady(World& world);
+void CheckFaultTolerant(World& world);
 void CheckBackupHealthy(World& world);
 // Runs when the operator says that nothing is left to do.
 void CheckSpecIsReached(World& world);

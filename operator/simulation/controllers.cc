@@ -6,6 +6,8 @@
 #include <functional>
 
 #include "operator/resources/names.h"
+#include "operator/simulation/pods.h"
+#include "operator/simulation/storage.h"
 #include "operator/tasks/pods.h"
 
 namespace kdb::simulation {
@@ -15,6 +17,7 @@ using kube::NameOf;
 using kube::TextAt;
 
 constexpr char kRevisionLabel[] = "controller-revision-hash";
+constexpr char kTemplateLabel[] = "pod-template-hash";
 constexpr char kOwnerUid[] = "/metadata/ownerReferences/0/uid";
 
 // The template's stamp changes with everything that the simulation changes in it.
@@ -23,7 +26,8 @@ std::string RevisionOf(const Json& owner) {
 }
 
 Json OwnerReferences(const Json& owner) {
-  return Json::array({Json{{"name", NameOf(owner)}, {"uid", kube::UidOf(owner)}}});
+  return Json::array({Json{
+      {"kind", TextAt(owner, "/kind")}, {"name", NameOf(owner)}, {"uid", kube::UidOf(owner)}}});
 }
 
 void SetStatus(World& world, const kube::Kind& kind, const Json& object, const Json& status) {
@@ -47,17 +51,13 @@ void Warn(World& world, const Json& object, const std::string& reason, const std
                 {"lastTimestamp", world.Timestamp()}});
 }
 
-std::string ClaimOfPod(const Json& pod) {
-  const std::string component = kube::LabelOf(pod, resources::kComponentLabel);
-  return component == "meta" || component == "shard" ? resources::ClaimName(NameOf(pod)) : "";
-}
-
 void Controllers::Step() {
   CollectGarbage();
   ReleaseClaims();
   for (const Json* set : world_.All(kube::kStatefulSet)) RunSet(*set);
   for (const Json* deployment : world_.All(kube::kDeployment)) RunDeployment(*deployment);
   for (const Json* job : world_.All(kube::kJob)) RunJob(*job);
+  MakeEphemeralClaims();
 }
 
 void Controllers::OnDelete(const kube::Kind&, const Json& object, const kube::Deletion& how) {
@@ -83,6 +83,7 @@ void Controllers::Fire(const std::string& cron_job) {
     world_.Delete(kube::kJob, NameOf(*job));
   }
   Json job = (*cron)["spec"]["jobTemplate"];
+  job["kind"] = kube::kJob.name;
   job["metadata"]["name"] = fmt::format("{}-{}", cron_job, ++made_);
   job["metadata"]["ownerReferences"] = OwnerReferences(*cron);
   world_.Create(kube::kJob, job);
@@ -111,12 +112,12 @@ void Controllers::ReleaseClaims() {
   for (const Json* claim : world_.All(kube::kVolumeClaim)) {
     if (!kube::IsDeleting(*claim)) continue;
     const std::string name = NameOf(*claim), volume = TextAt(*claim, "/spec/volumeName");
-    const Json* pod = world_.Find(kube::kPod, name.substr(name.find('-') + 1));
-    if (pod != nullptr && !TextAt(*pod, "/spec/nodeName").empty()) continue;
+    const auto uses = [&](const Json* pod) {
+      return !NodeOfPod(*pod).empty() && MountedClaim(*pod) == name;
+    };
+    if (std::ranges::any_of(world_.All(kube::kPod), uses)) continue;
     world_.Patch(kube::kVolumeClaim, name, {{"metadata", {{"finalizers", nullptr}}}});
-    world_.Delete(kube::kVolume, volume);
-    world_.servers.volumes.erase(volume);
-    std::erase_if(world_.servers.running, [&](const auto& at) { return at.second == volume; });
+    ReclaimVolume(world_, volume);
   }
 }
 
@@ -127,38 +128,53 @@ std::vector<const Json*> Controllers::PodsOf(const Json& owner) const {
   return pods;
 }
 
-void Controllers::MakePod(const Json& owner, const std::string& name) {
-  if (world_.quota_is_full) {
-    return Warn(world_, owner, "FailedCreate",
-                fmt::format("pods of {}: exceeded quota", NameOf(owner)));
+bool Controllers::Make(const kube::Kind& kind, const Json& owner, Json object) {
+  object["kind"] = kind.name;
+  object["metadata"]["namespace"] = kNamespace;
+  const absl::Status status = world_.api.Create(kind, object).status();
+  if (status.ok()) {
+    world_.Delete(kube::kEvent, "warning-" + kube::UidOf(owner));
+  } else {
+    Warn(world_, owner,
+         TextAt(owner, "/kind") == kube::kPod.name ? "FailedBinding" : "FailedCreate",
+         fmt::format("{} of {}: {}", kind.plural, NameOf(owner), std::string(status.message())));
   }
-  world_.Delete(kube::kEvent, "warning-" + kube::UidOf(owner));
-  Json pod = owner["spec"]["template"];
-  pod["metadata"]["name"] = name;
-  pod["metadata"]["ownerReferences"] = OwnerReferences(owner);
-  pod["metadata"]["labels"][kRevisionLabel] = RevisionOf(owner);
-  pod["status"]["phase"] = "Pending";
-  // Nothing reads the rest, and each change would copy it.
-  Json& container = pod["spec"]["containers"][0];
-  for (const char* field : {"startupProbe", "livenessProbe", "readinessProbe", "ports"}) {
-    container.erase(field);
-  }
-  pod["spec"].erase("affinity");
-  world_.Create(kube::kPod, std::move(pod));
+  return status.ok();
 }
 
-void Controllers::MakeClaim(const Json& set, const std::string& pod) {
-  Json claim = set["spec"]["volumeClaimTemplates"][0];
-  claim["metadata"]["name"] = resources::ClaimName(pod);
+bool Controllers::MakePod(const Json& owner, const std::string& name) {
+  Json pod = PodFrom(owner, name);
+  pod["metadata"]["ownerReferences"] = OwnerReferences(owner);
+  const bool of_set = TextAt(owner, "/kind") == kube::kStatefulSet.name;
+  pod["metadata"]["labels"][of_set ? kRevisionLabel : kTemplateLabel] = RevisionOf(owner);
+  return Make(kube::kPod, owner, std::move(pod));
+}
+
+bool Controllers::MakeClaim(const Json& owner, const std::string& name, Json claim) {
+  claim["metadata"]["name"] = name;
   claim["metadata"]["finalizers"] = Json::array({"kubernetes.io/pvc-protection"});
   claim["spec"].emplace("storageClassName", world_.default_class);
   claim["status"]["phase"] = "Pending";
-  world_.Create(kube::kVolumeClaim, std::move(claim));
+  return Make(kube::kVolumeClaim, owner, std::move(claim));
+}
+
+void Controllers::MakeEphemeralClaims() {
+  for (const Json* pod : world_.All(kube::kPod)) {
+    const Json* volume = EphemeralVolumeOf(*pod);
+    if (volume == nullptr || kube::IsDeleting(*pod) ||
+        world_.Find(kube::kVolumeClaim, MountedClaim(*pod)) != nullptr) {
+      continue;
+    }
+    Json claim = (*volume)["ephemeral"]["volumeClaimTemplate"];
+    claim["metadata"]["ownerReferences"] = OwnerReferences(*pod);
+    MakeClaim(*pod, MountedClaim(*pod), std::move(claim));
+  }
 }
 
 void Controllers::RunSet(const Json& set) {
   constexpr int kMostPods = 5;
   int pods = 0;
+  bool refused = false;  // the first refusal ends the creation of objects
   for (int ordinal = 0; ordinal < kMostPods; ++ordinal) {
     const std::string name = fmt::format("{}-{}", NameOf(set), ordinal);
     const Json* pod = world_.Find(kube::kPod, name);
@@ -172,8 +188,11 @@ void Controllers::RunSet(const Json& set) {
       continue;
     }
     const Json* claim = world_.Find(kube::kVolumeClaim, resources::ClaimName(name));
-    if (claim == nullptr) MakeClaim(set, name);
-    if (pod == nullptr && (claim == nullptr || !kube::IsDeleting(*claim))) MakePod(set, name);
+    if (!refused && claim == nullptr) {
+      refused = !MakeClaim(set, resources::ClaimName(name), set["spec"]["volumeClaimTemplates"][0]);
+    }
+    if (!refused && pod == nullptr && (claim == nullptr || !kube::IsDeleting(*claim)))
+      refused = !MakePod(set, name);
     if (pod != nullptr && TextAt(*pod, kOwnerUid) != kube::UidOf(set)) {
       world_.Patch(kube::kPod, name, {{"metadata", {{"ownerReferences", OwnerReferences(set)}}}});
     }
@@ -184,20 +203,25 @@ void Controllers::RunSet(const Json& set) {
              {"replicas", pods}});
 }
 
-// It starts one more pod than wanted, and stops an old one when enough are ready.
+// Starts a new pod within maxSurge, and stops an old pod within maxUnavailable.
 void Controllers::RunDeployment(const Json& deployment) {
   const int wanted = deployment["spec"]["replicas"];
   const auto is_new = [&](const Json* pod) {
-    return kube::LabelOf(*pod, kRevisionLabel) == RevisionOf(deployment);
+    return kube::LabelOf(*pod, kTemplateLabel) == RevisionOf(deployment);
   };
   const auto is_ready = [](const Json* pod) { return tasks::IsReady(*pod); };
   std::vector<const Json*> pods = PodsOf(deployment);
   std::erase_if(pods, [](const Json* pod) { return kube::IsDeleting(*pod); });
   const auto updated = static_cast<int>(std::ranges::count_if(pods, is_new));
   const auto ready = static_cast<int>(std::ranges::count_if(pods, is_ready));
-  const bool lacks_pod = updated < wanted && static_cast<int>(pods.size()) <= wanted;
+  const Json& limits = deployment["spec"]["strategy"];
+  const int most = wanted + kube::At<int>(limits, "/rollingUpdate/maxSurge", 0);
+  const int fewest_ready = wanted - kube::At<int>(limits, "/rollingUpdate/maxUnavailable", 0);
   Json conditions = Json::array();
-  if (lacks_pod && world_.quota_is_full) conditions.push_back({{"type", "ReplicaFailure"}});
+  if (updated < wanted && std::ssize(pods) < most &&
+      !MakePod(deployment, fmt::format("{}-{}", NameOf(deployment), ++made_))) {
+    conditions.push_back({{"type", "ReplicaFailure"}, {"status", "True"}});
+  }
   SetStatus(world_, kube::kDeployment, deployment,
             {{"observedGeneration", deployment["metadata"]["generation"]},
              {"conditions", conditions},
@@ -206,10 +230,9 @@ void Controllers::RunDeployment(const Json& deployment) {
              {"readyReplicas", ready}});
   std::ranges::stable_sort(pods, {}, is_ready);
   for (const Json* pod : pods) {
-    const bool spare = is_new(pod) ? updated > wanted : !is_ready(pod) || ready > wanted;
+    const bool spare = is_new(pod) ? updated > wanted : !is_ready(pod) || ready > fewest_ready;
     if (spare || wanted == 0) return world_.Delete(kube::kPod, NameOf(*pod));
   }
-  if (lacks_pod) MakePod(deployment, fmt::format("{}-{}", NameOf(deployment), ++made_));
 }
 
 void Controllers::RunJob(const Json& job) {
@@ -219,7 +242,7 @@ void Controllers::RunJob(const Json& job) {
     if (!kube::IsDeleting(*pod)) ++phases[TextAt(*pod, "/status/phase")];
   }
   const bool succeeded = phases["Succeeded"] > 0;
-  if (succeeded || phases["Failed"] > job["spec"]["backoffLimit"]) {
+  if (succeeded || phases["Failed"] > kube::At<int>(job, "/spec/backoffLimit", 6)) {
     const Json end{{"type", succeeded ? "Complete" : "Failed"},
                    {"status", "True"},
                    {"lastTransitionTime", world_.Timestamp()}};

@@ -27,8 +27,11 @@ class Controllers {
   void RunJob(const Json& job);
   void ReleaseClaims();
   std::vector<const Json*> PodsOf(const Json& owner) const;
-  void MakePod(const Json& owner, const std::string& name);
-  void MakeClaim(const Json& set, const std::string& pod);
+  void MakeEphemeralClaims();
+  // These return false after a refusal, which becomes a Warning about the owner.
+  bool Make(const kube::Kind& kind, const Json& owner, Json object);
+  bool MakePod(const Json& owner, const std::string& name);
+  bool MakeClaim(const Json& owner, const std::string& name, Json claim);
 
   World& world_;
   std::set<std::string> deleted_owners_;    // by uid, unless their objects were orphaned
@@ -38,8 +41,5 @@ class Controllers {
 
 // Records a Warning about the object, in place of the last one.
 void Warn(World& world, const Json& object, const std::string& reason, const std::string& message);
-
-// The name of the claim that the pod mounts, or an empty string.
-std::string ClaimOfPod(const Json& pod);
 
 }  // namespace kdb::simulation

@@ -3,23 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <initializer_list>
 
 #include "operator/resources/names.h"
 
 namespace kdb::simulation {
 namespace {
-
-template <typename T>
-T OneOf(Random& random, std::initializer_list<T> choices) {
-  return choices.begin()[random.Uniform(choices.size())];
-}
-
-// Empty if there is none.
-std::string AnyOf(const Stage& stage, const kube::Kind& kind) {
-  const std::vector<std::string> names = stage.world.api.NamesOf(kind);
-  return names.empty() ? "" : names[stage.random.Uniform(names.size())];
-}
 
 Json PatchAt(const std::string& pointer, Json value) {
   Json patch;
@@ -27,30 +15,17 @@ Json PatchAt(const std::string& pointer, Json value) {
   return patch;
 }
 
-// A rollback gives all of these fields their old values.
-Disturbance Change(const Stage& stage, const std::map<std::string, Json>& fields) {
-  Json patch, rollback;
-  for (const auto& [pointer, value] : fields) {
-    patch[Json::json_pointer(pointer)] = value;
-    rollback[Json::json_pointer(pointer)] =
-        kube::PartAt(stage.world.Cluster(), ("/spec" + pointer).c_str());
-  }
-  if (!stage.world.PatchSpec(patch).ok()) return {};
-  // The API server may refuse it, and the cluster must then reach the spec that it has.
-  return {[&world = stage.world, rollback] { world.PatchSpec(rollback).IgnoreError(); }};
-}
-
 Disturbance ChangeNumbers(const Stage& stage) {
   Random& random = stage.random;
   switch (random.Uniform(5)) {
     case 0:
-      return Change(stage, {{"/shards/replicas", OneOf(random, {3, 5})}});
+      return ChangeFields(stage, {{"/shards/replicas", OneOf(random, {3, 5})}});
     case 1:
-      return Change(stage, {{"/meta/replicas", OneOf(random, {3, 5})}});
+      return ChangeFields(stage, {{"/meta/replicas", OneOf(random, {3, 5})}});
     case 2:
-      return Change(stage, {{"/proxy/replicas", OneOf(random, {0, 1, 3})}});
+      return ChangeFields(stage, {{"/proxy/replicas", OneOf(random, {0, 1, 3})}});
     default:
-      return Change(stage, {{"/shards/count", OneOf(random, {1, 2, 3})}});
+      return ChangeFields(stage, {{"/shards/count", OneOf(random, {1, 2, 3})}});
   }
 }
 
@@ -66,22 +41,22 @@ Disturbance ChangeVolumes(const Stage& stage) {
   } else {
     fields[storage + "/size"] = OneOf<std::string>(random, {"500Mi", "5Gi", "20Gi", "30Gi"});
   }
-  return Change(stage, fields);
+  return ChangeFields(stage, fields);
 }
 
 Disturbance ChangeTemplate(const Stage& stage) {
   Random& random = stage.random;
-  if (random.OneIn(4)) return Change(stage, {{"/image", kMissingImage}});
+  if (random.OneIn(4)) return ChangeFields(stage, {{"/image", kMissingImage}});
   if (random.OneIn(2)) {
     const std::string program = OneOf<std::string>(random, {"kv", "meta", "proxy"});
-    return Change(stage, {{"/config/" + program + "/log-level", "debug"}});
+    return ChangeFields(stage, {{"/config/" + program + "/log-level", "debug"}});
   }
   const Json volume{{"name", "x"}, {"secret", {{"secretName", kMissingSecret}}}};
   const std::string part = OneOf<std::string>(random, {"shards", "meta", "proxy", "backup"});
-  return Change(stage, {{"/" + part + "/podTemplate/spec/volumes", Json::array({volume})}});
+  return ChangeFields(stage, {{"/" + part + "/podTemplate/spec/volumes", Json::array({volume})}});
 }
 
-Disturbance Hibernate(const Stage& stage) { return Change(stage, {{"/hibernate", true}}); }
+Disturbance Hibernate(const Stage& stage) { return ChangeFields(stage, {{"/hibernate", true}}); }
 
 Disturbance Pause(const Stage& stage) {
   stage.world.PatchSpec({{"paused", true}}).IgnoreError();  // no rule is about this field
@@ -95,6 +70,7 @@ Disturbance DeleteObject(const Stage& stage) {
   const std::string name = AnyOf(stage, kind);
   stage.world.Note(fmt::format("{} {} is deleted", kind.name, name));
   stage.world.Delete(kind, name);
+  if (name == kLateSecret) stage.world.DeliverSecret(std::chrono::minutes(1));
   return {};
 }
 
@@ -194,6 +170,23 @@ Disturbance RequestBackup(const Stage& stage) {
 }
 
 }  // namespace
+
+std::string AnyOf(const Stage& stage, const kube::Kind& kind) {
+  const std::vector<std::string> names = stage.world.api.NamesOf(kind);
+  return names.empty() ? "" : names[stage.random.Uniform(names.size())];
+}
+
+Disturbance ChangeFields(const Stage& stage, const std::map<std::string, Json>& fields) {
+  Json patch, rollback;
+  for (const auto& [pointer, value] : fields) {
+    patch[Json::json_pointer(pointer)] = value;
+    rollback[Json::json_pointer(pointer)] =
+        kube::PartAt(stage.world.Cluster(), ("/spec" + pointer).c_str());
+  }
+  if (!stage.world.PatchSpec(patch).ok()) return {};
+  // The API server may refuse it, and the cluster must then reach the spec that it has.
+  return {[&world = stage.world, rollback] { world.PatchSpec(rollback).IgnoreError(); }};
+}
 
 Json DrawSpec(Random& random) {
   Json spec{{"image", kGoodImage}};

@@ -5,11 +5,13 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
 
 #include "operator/simulation/person.h"
+#include "operator/simulation/pods.h"
 #include "operator/simulation/rig.h"
 
 namespace kdb::simulation {
@@ -50,6 +52,11 @@ class ScriptedTest : public ::testing::Test {
     message_ = kube::TextAt(rig_.Condition(type), "/message");
     return kube::TextAt(rig_.Condition(type), "/reason");
   }
+  // Runs until the condition holds, which must not take long.
+  void Await(const std::function<bool()>& condition) {
+    for (int i = 0; i < 200 && !condition(); ++i) Ticks(1);
+    ASSERT_TRUE(condition());
+  }
   void Obey() { ASSERT_EQ(person_->Act(Json(rig_.Condition("Stalled"))), absl::OkStatus()); }
   void LoseVolume(const std::string& pod) {
     world_.Delete(kube::kVolumeClaim, "data-" + pod);
@@ -71,6 +78,15 @@ class ScriptedTest : public ::testing::Test {
     return std::ranges::count_if(
         world_.trace, [&](const std::string& line) { return line.find(words) != line.npos; });
   }
+  int64_t VolumesDeleted() const {
+    return Lines("the operator deletes PersistentVolumeClaim data-");
+  }
+  int64_t CountPods(const std::function<bool(const Json&)>& counts) const {
+    return std::ranges::count_if(world_.All(kube::kPod),
+                                 [&](const Json* pod) { return counts(*pod); });
+  }
+  std::string Tolerance() { return kube::TextAt(rig_.Condition("FaultTolerant"), "/reason"); }
+  bool Serves() const { return world_.servers.AllSlotsAreServed(); }
 
   Rig rig_;
   World& world_ = rig_.world();

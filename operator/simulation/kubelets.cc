@@ -2,11 +2,11 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-#include <map>
+#include <utility>
 
 #include "operator/resources/names.h"
 #include "operator/simulation/controllers.h"
+#include "operator/simulation/pods.h"
 #include "operator/simulation/tools.h"
 #include "operator/tasks/jobs.h"
 #include "operator/tasks/pods.h"
@@ -17,8 +17,6 @@ namespace {
 using kube::NameOf;
 using kube::TextAt;
 
-constexpr char kVolumeNode[] =
-    "/spec/nodeAffinity/required/nodeSelectorTerms/0/matchExpressions/0/values/0";
 constexpr int64_t kEvictAfterSeconds = 300;  // from a node that is not ready
 
 std::string AddressOf(const std::string& pod) {
@@ -37,11 +35,6 @@ Json InState(const Json& pod, const char* phase, Json state) {
 
 }  // namespace
 
-std::string NodeOfVolume(const World& world, const std::string& volume) {
-  const Json* object = world.Find(kube::kVolume, volume);
-  return object == nullptr ? "" : TextAt(*object, kVolumeNode);
-}
-
 void Kubelets::Step() {
   world_.servers.running.clear();
   const std::vector<const Json*> pods = world_.All(kube::kPod);
@@ -49,7 +42,8 @@ void Kubelets::Step() {
     const Json* claim = world_.Find(kube::kVolumeClaim, ClaimOfPod(*pod));
     if (claim == nullptr || TextAt(*pod, "/status/phase") != "Running" || kube::IsDeleting(*pod) ||
         !world_.IsUp(TextAt(*pod, "/spec/nodeName")) ||
-        world_.hanging_pods.contains(kube::UidOf(*pod))) {
+        world_.hanging_pods.contains(kube::UidOf(*pod)) ||
+        unresolved_.contains(kube::UidOf(*pod)) || HasBadSetting(*pod)) {
       continue;
     }
     world_.servers.running[AddressOf(NameOf(*pod))] = TextAt(*claim, "/spec/volumeName");
@@ -70,7 +64,10 @@ void Kubelets::OnDelete(const kube::Kind&, const Json& object, const kube::Delet
 // A pod with a node has a finalizer, which stands for its kubelet's word that it has stopped.
 void Kubelets::StepPod(const Json& pod) {
   const std::string node = TextAt(pod, "/spec/nodeName");
-  if (node.empty()) return Schedule(pod);
+  if (node.empty()) return;
+  // The garbage collector removes the pods of a deleted node.
+  if (world_.Find(kube::kNode, node) == nullptr)
+    world_.Delete(kube::kPod, NameOf(pod), {.force = true});
   if (kube::IsDeleting(pod) &&
       (world_.IsUp(node) || tasks::HasEnded(pod) || forced_.contains(kube::UidOf(pod)))) {
     return world_.Patch(kube::kPod, NameOf(pod), {{"metadata", {{"finalizers", nullptr}}}});
@@ -81,65 +78,6 @@ void Kubelets::StepPod(const Json& pod) {
   TextAt(pod, "/status/phase") == "Pending" ? Start(pod) : Run(pod);
 }
 
-// It prefers the node with the fewest pods of the same owner.
-std::string Kubelets::ChooseNode(const Json& pod) const {
-  std::map<std::string, int> rivals;
-  for (const std::string& node : world_.api.NamesOf(kube::kNode)) {
-    if (world_.IsUp(node) && !world_.full_nodes.contains(node)) rivals[node] = 0;
-  }
-  constexpr char kOwner[] = "/metadata/ownerReferences/0/name";
-  for (const Json* other : world_.All(kube::kPod)) {
-    const auto node = rivals.find(TextAt(*other, "/spec/nodeName"));
-    if (node != rivals.end() && TextAt(*other, kOwner) == TextAt(pod, kOwner)) ++node->second;
-  }
-  const auto best = std::ranges::min_element(rivals, {}, [](const auto& at) { return at.second; });
-  return best == rivals.end() ? "" : best->first;
-}
-
-void Kubelets::Provision(const Json& claim, const std::string& node) {
-  const std::string name = fmt::format("volume-{}", ++volumes_);
-  Json volume{{"metadata", {{"name", name}}}};
-  if (TextAt(claim, "/spec/storageClassName") == kLocalClass) {
-    volume[Json::json_pointer(kVolumeNode)] = node;
-    volume["spec"]["nodeAffinity"]["required"]["nodeSelectorTerms"][0]["matchExpressions"][0]
-        .update({{"key", "kubernetes.io/hostname"}, {"operator", "In"}});
-  }
-  world_.Create(kube::kVolume, std::move(volume));
-  world_.servers.volumes[name] = {};
-  world_.Patch(
-      kube::kVolumeClaim, NameOf(claim),
-      {{"spec", {{"volumeName", name}}},
-       {"status", {{"phase", "Bound"}, {"capacity", claim["spec"]["resources"]["requests"]}}}});
-}
-
-void Kubelets::Schedule(const Json& pod) {
-  std::string node = ChooseNode(pod);
-  if (const std::string name = ClaimOfPod(pod); !name.empty() && !node.empty()) {
-    const Json* claim = world_.Find(kube::kVolumeClaim, name);
-    if (claim == nullptr || kube::IsDeleting(*claim) ||
-        world_.Find(kube::kStorageClass, TextAt(*claim, "/spec/storageClassName")) == nullptr) {
-      node.clear();
-    } else if (TextAt(*claim, "/spec/volumeName").empty()) {
-      Provision(*claim, node);
-    } else if (std::string own = NodeOfVolume(world_, TextAt(*claim, "/spec/volumeName"));
-               !own.empty()) {
-      node = world_.IsUp(own) ? own : "";
-    }
-  }
-  if (!node.empty()) {
-    return world_.Patch(kube::kPod, NameOf(pod),
-                        {{"metadata", {{"finalizers", Json::array({"kubelet"})}}},
-                         {"spec", {{"nodeName", node}}},
-                         {"status", {{"conditions", nullptr}}}});
-  }
-  if (!kube::PartAt(pod, "/status/conditions").is_null()) return;
-  const Json refusal{{"type", "PodScheduled"},
-                     {"status", "False"},
-                     {"reason", "Unschedulable"},
-                     {"message", "no node is available"}};
-  world_.Patch(kube::kPod, NameOf(pod), {{"status", {{"conditions", Json::array({refusal})}}}});
-}
-
 void Kubelets::Start(const Json& pod) {
   const auto wait = [&](const char* reason) {
     if (TextAt(pod, "/status/containerStatuses/0/state/waiting/reason") == reason) return;
@@ -148,16 +86,31 @@ void Kubelets::Start(const Json& pod) {
   };
   for (const Json& volume : kube::PartAt(pod, "/spec/volumes")) {
     const std::string secret = TextAt(volume, "/secret/secretName");
-    if (secret.empty() || world_.Find(kube::kSecret, secret) != nullptr) continue;
+    if (secret.empty() || kube::At<bool>(volume, "/secret/optional", false) ||
+        world_.Find(kube::kSecret, secret) != nullptr)
+      continue;
     Warn(world_, pod, "FailedMount", fmt::format("secret \"{}\" not found", secret));
     return wait("ContainerCreating");
   }
   if (TextAt(pod, "/spec/containers/0/image") == kMissingImage) return wait("ImagePullBackOff");
   world_.Patch(kube::kPod, NameOf(pod), InState(pod, "Running", {{"running", Json::object()}}));
+  if (world_.dns_delay.count() == 0 || ClaimOfPod(pod).empty()) return;
+  unresolved_.insert(kube::UidOf(pod));
+  world_.After(world_.dns_delay, [this, uid = kube::UidOf(pod)] { unresolved_.erase(uid); });
+}
+
+void Kubelets::Crash(const Json& pod) {
+  const Json end{
+      {"terminated", {{"exitCode", 2}, {"message", fmt::format("{}: not a size", kBadSetting)}}}};
+  Json patch = InState(pod, "Running", {{"waiting", {{"reason", "CrashLoopBackOff"}}}});
+  patch["status"]["containerStatuses"][0].update({{"lastState", end}, {"restartCount", 1}});
+  world_.Patch(kube::kPod, NameOf(pod), patch);
 }
 
 void Kubelets::Run(const Json& pod) {
   const Servers& servers = world_.servers;
+  if (HasBadSetting(pod)) return Crash(pod);
+  if (IsPlaceholder(pod)) return SetReady(pod, true);
   if (resources::IsOfBackups(pod)) return RunJob(pod);
   if (!ClaimOfPod(pod).empty()) return SetReady(pod, servers.IsReady(AddressOf(NameOf(pod))));
   // A proxy keeps its catalog once it has one.
@@ -189,9 +142,11 @@ void Kubelets::LoseNode(const Json& pod, const std::string& node) {
 void Kubelets::SetReady(const Json& pod, bool ready) {
   if ((TextAt(kube::ConditionOf(pod, "Ready"), "/status") == "True") == ready) return;
   Json status = pod["status"];
-  status["conditions"] =
-      Json::array({Json{{"type", "Ready"}, {"status", ready ? "True" : "False"}}});
+  status["conditions"] = Json::array({Json{{"type", "Ready"},
+                                           {"status", ready ? "True" : "False"},
+                                           {"lastTransitionTime", world_.Timestamp()}}});
   status["containerStatuses"][0]["ready"] = ready;
+  status["containerStatuses"][0]["started"] = true;
   world_.Patch(kube::kPod, NameOf(pod), {{"status", std::move(status)}});
 }
 

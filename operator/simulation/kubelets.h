@@ -1,4 +1,4 @@
-// Models the scheduler, the volumes' provisioner and the kubelets: they run the pods that exist.
+// Models the kubelets, which run the pods that have a node, and the pods' DNS names.
 #pragma once
 
 #include <set>
@@ -19,21 +19,16 @@ class Kubelets {
 
  private:
   void StepPod(const Json& pod);
-  void Schedule(const Json& pod);
-  std::string ChooseNode(const Json& pod) const;
-  void Provision(const Json& claim, const std::string& node);
   void Start(const Json& pod);
+  void Crash(const Json& pod);
   void Run(const Json& pod);
   void RunJob(const Json& pod);
   void LoseNode(const Json& pod, const std::string& node);
   void SetReady(const Json& pod, bool ready);
 
   World& world_;
-  std::set<std::string> forced_;  // pods by uid
-  int volumes_ = 0;
+  std::set<std::string> forced_;      // pods by uid
+  std::set<std::string> unresolved_;  // pods by uid; DNS does not have their names yet
 };
-
-// The node that the volume belongs to; empty: every node can mount it.
-std::string NodeOfVolume(const World& world, const std::string& volume);
 
 }  // namespace kdb::simulation

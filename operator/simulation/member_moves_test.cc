@@ -38,7 +38,6 @@ class MemberMovesTest : public ScriptedTest {
     while (Lines(kGivenUp) == 0 && world_.now < std::chrono::minutes(5)) Ticks(1);
     world_.Delete(kube::kStorageClass, kNetworkClass);
   }
-  std::string Tolerance() { return kube::TextAt(rig_.Condition("FaultTolerant"), "/reason"); }
 };
 
 TEST_F(MemberMovesTest, OneMemberTriesTheClassAndThenEachGroupMovesOneAtATime) {

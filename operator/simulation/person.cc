@@ -9,7 +9,9 @@
 #include "absl/strings/str_split.h"
 #include "operator/resources/names.h"
 #include "operator/resources/quantity.h"
-#include "operator/simulation/kubelets.h"
+#include "operator/simulation/pods.h"
+#include "operator/simulation/scheduler.h"
+#include "operator/simulation/storage.h"
 #include "operator/simulation/tools.h"
 #include "operator/tasks/jobs.h"
 #include "operator/tasks/pods.h"
@@ -53,6 +55,7 @@ Person::Person(World& world, Controllers& controllers)
 absl::Status Person::Act(const Json& condition) {
   world_.actor = Actor::kPerson;
   message_ = TextAt(condition, "/message");
+  world_.Note("the person reads " + TextAt(condition, "/reason"));
   return Dispatch(TextAt(condition, "/reason"));
 }
 
@@ -61,7 +64,8 @@ absl::Status Person::Dispatch(const std::string& reason) {
   const auto is = [&](std::initializer_list<const char*> reasons) {
     return std::ranges::find(reasons, reason) != reasons.end();
   };
-  if (is({"ImagePullFailed", "QuotaExceeded", "SecretMissing"})) {
+  if (is({"ImagePullFailed", "QuotaExceeded", "SecretMissing", "ServersFail", "ObjectRefused",
+          "PodsRefused"})) {
     return RemoveCause() ? absl::OkStatus() : NoWayOn("the cause is gone");
   }
   if (is({"VolumeNotGrown", "StorageClassMissing", "NoRoom"})) return TakeStorageBack();
@@ -76,10 +80,11 @@ absl::Status Person::Dispatch(const std::string& reason) {
     controllers_.Fire("my-backup");
     return absl::OkStatus();
   }
-  if (is({"Creating", "WaitingForPods", "RollStuck", "ChangingMembers", "GrowingVolumes",
-          "Hibernating", "NodeLost", "ReplacingMember", "MovingMembers", "Rescuing", "ScalingOut",
-          "ScalingIn", "MovingSlots", "MembersUnavailable", "ProxiesUnavailable", "MetaUnavailable",
-          "Unschedulable", "PodNotStarted", "JobBlocked"})) {
+  if (is({"Creating",       "WaitingForPods",     "RollStuck",          "ChangingMembers",
+          "GrowingVolumes", "Hibernating",        "NodeLost",           "ReplacingMember",
+          "MovingMembers",  "Rescuing",           "ScalingOut",         "ScalingIn",
+          "MovingSlots",    "MembersUnavailable", "ProxiesUnavailable", "MetaUnavailable",
+          "Unschedulable",  "PodNotStarted",      "JobBlocked",         "NoPlace"})) {
     return RemoveCause() ? absl::OkStatus() : LookAtPod();
   }
   return NoWayOn("the manual has no action for this reason");
@@ -92,10 +97,52 @@ std::vector<const Json*> Person::Named(const kube::Kind& kind) const {
   return objects;
 }
 
+// Returns true if the message quotes a quota or a policy that was in force.
+bool Person::LiftRefusal() {
+  if (Says("quota") && (world_.quota_is_full || !world_.quotas.empty())) {
+    world_.quota_is_full = false;
+    world_.quotas.clear();
+    return true;
+  }
+  return std::erase_if(world_.policies, [&](const std::string& name) { return Says(name); }) > 0;
+}
+
+// Removes an obstacle that the scheduler names. Returns false if there is none to remove.
+bool Person::MakeRoomFor(const Json& pod) {
+  const std::string why = WhyUnschedulable(pod);
+  if (why.empty()) return false;
+  const auto names = [&](const char* words) { return why.find(words) != std::string::npos; };
+  if (names("free storage") && !std::exchange(world_.exhausted_classes, {}).empty()) return true;
+  const int writes = world_.api.writes;
+  for (const std::string& node : world_.api.NamesOf(kube::kNode)) {
+    if (names("Insufficient cpu")) world_.SetCapacity(node, kRoomyNode);
+    if (names("were unschedulable")) world_.SetCordon(node, false);
+    for (int i = 0; i < 5 && names("available persistent volumes"); ++i)
+      AddManualVolume(world_, node);
+  }
+  if (world_.api.writes != writes) return true;
+  const Json* claim = world_.Find(kube::kVolumeClaim, MountedClaim(pod));
+  if (names("PersistentVolumeClaims")) return false;
+  // If the new node lacks storage, the scheduler will say so next.
+  if (claim != nullptr && TextAt(*claim, "/spec/volumeName").empty()) claim = nullptr;
+  if (const auto zone = ZoneForNewNode(world_, pod, claim)) {
+    world_.Note("the person adds " + world_.AddNode(zone));
+    return true;
+  }
+  return Says("spec.placement") && TextAt(world_.Cluster(), "/spec/placement") != "Preferred" &&
+         world_.PatchSpec({{"placement", "Preferred"}}).ok();
+}
+
 // Returns true if the message quotes a cause that the person can remove.
 bool Person::RemoveCause() {
   const Json spec = world_.Cluster()["spec"];
-  if (Says("quota") && std::exchange(world_.quota_is_full, false)) return true;
+  if (LiftRefusal()) return true;
+  if (Says(kBadSetting) && kube::PartAt(spec, "/config/kv").contains(kBadSetting)) {
+    return world_.PatchSpec({{"config", {{"kv", {{kBadSetting, nullptr}}}}}}).ok();
+  }
+  for (const Json* pod : world_.All(kube::kPod)) {
+    if (IsPlaceholder(*pod) && Says(WhyUnschedulable(*pod)) && MakeRoomFor(*pod)) return true;
+  }
   if (Says(kMissingImage) && spec["image"] == kMissingImage) {
     return world_.PatchSpec({{"image", kGoodImage}}).ok();
   }
@@ -106,7 +153,13 @@ bool Person::RemoveCause() {
   if (Says("there is no StorageClass")) return TakeStorageBack().ok();
   if (Says("correct the pod itself")) {
     for (const Json* pod : Named(kube::kPod)) {
-      if (TextAt(*pod, "/status/phase") != "Pending") continue;
+      if (TextAt(*pod, "/status/phase") != "Pending" && !HasBadSetting(*pod)) continue;
+      if (HasBadSetting(*pod)) {
+        world_.Patch(kube::kPod, NameOf(*pod),
+                     {{"metadata", {{"annotations", {{"kdb.eraft.io/settings", ""}}}}},
+                      {"status", {{"phase", "Pending"}}}});
+      }
+      MakeRoomFor(*pod);
       world_.hanging_pods.erase(kube::UidOf(*pod));  // as for any pod that a message names
       Json containers = (*pod)["spec"]["containers"];
       containers[0]["image"] = kGoodImage;
@@ -155,10 +208,7 @@ bool Person::BringBack(const Json& pod) {
     world_.SetNodeReady(node, true);
   } else if (world_.hanging_pods.contains(kube::UidOf(pod))) {
     world_.hanging_pods.erase(kube::UidOf(pod));
-  } else if (node.empty() && std::ranges::none_of(world_.api.NamesOf(kube::kNode),
-                                                  [&](const auto& n) { return world_.IsUp(n); })) {
-    world_.AddNode();
-  } else {
+  } else if (!MakeRoomFor(pod)) {
     return false;
   }
   world_.Note("the person brings back " + NameOf(pod));

@@ -28,6 +28,8 @@ class Person {
   absl::Status RunDeletion(const std::vector<std::string>& words);
   std::string NodeOf(const Json& pod) const;
   bool RemoveCause();
+  bool LiftRefusal();
+  bool MakeRoomFor(const Json& pod);
   bool BringBack(const Json& pod);
   absl::Status LookAtPod();
   absl::Status FollowAdvice();

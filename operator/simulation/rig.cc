@@ -9,8 +9,12 @@
 #include "operator/simulation/admission.h"
 #include "operator/simulation/checks.h"
 #include "operator/simulation/database.h"
+#include "operator/simulation/pods.h"
+#include "operator/simulation/scheduler.h"
 #include "operator/simulation/sharing.h"
+#include "operator/simulation/storage.h"
 #include "operator/tasks/pods.h"
+#include "pkg/base/status.h"
 
 namespace kdb::simulation {
 namespace {
@@ -22,13 +26,18 @@ constexpr seconds kTick{2};
 constexpr seconds kIdleTickInOutage{15}, kIdleTick{90};
 // A wait for a lost node may come before the usual limit of ten minutes.
 constexpr seconds kLongestSilence{1500}, kLongestOutage{120};
-constexpr int kMostTicks = 400;  // until the cluster is at rest or stalled
+constexpr int kMostTicks = 1000;   // until the cluster is at rest or stalled
+constexpr int kManualVolumes = 5;  // on each node
 
 }  // namespace
 
 Rig::Rig() {
   world_.api.admit = [this](const kube::Kind& kind, const Json& before, Json& after) {
-    if (before.is_null()) after["metadata"]["creationTimestamp"] = world_.Timestamp();
+    if (before.is_null()) {
+      after["metadata"]["creationTimestamp"] = world_.Timestamp();
+      KDB_RETURN_IF_ERROR(AdmitNew(world_, kind, after));
+    }
+    if (in_pass_) NoteWrite(kind, before, after);
     return Admit(kind, before, after);
   };
   world_.api.may_evict = [this](const std::string& pod) { return controllers_.MayEvict(pod); };
@@ -43,6 +52,8 @@ Rig::Rig() {
       world_.unseen_claims.insert(kube::NameOf(object));
     }
     CheckDeletion(world_, kind, object);
+    promises_.OnDelete(kind, object);
+    if (in_pass_) activities_.OnDelete(kind, object);
     controllers_.OnDelete(kind, object, how);
     kubelets_.OnDelete(kind, object, how);
   };
@@ -50,12 +61,15 @@ Rig::Rig() {
 
 Rig::State Rig::Install(uint64_t nodes, const std::string& default_class, const Json& spec) {
   world_.default_class = default_class;
-  for (const char* name : {kLocalClass, kNetworkClass}) {
-    world_.Create(kube::kStorageClass, {{"metadata", {{"name", name}}}});
+  CreateStorageClasses(world_);
+  for (uint64_t i = 0; i < nodes; ++i) {
+    const std::string node = world_.AddNode();
+    for (int v = 0; default_class == kManualClass && v < kManualVolumes; ++v)
+      AddManualVolume(world_, node);
   }
-  for (uint64_t i = 0; i < nodes; ++i) world_.AddNode();
   world_.Note(fmt::format("{} nodes, class {}, {}", nodes, default_class, spec.dump()));
   world_.Create(kube::kCluster, {{"metadata", {{"name", kName}}}, {"spec", spec}});
+  promises_.RequirePlacement();
   world_.api.Sync(store_);
   StartOperator();
   if (Settle() != State::kAtRest) return State::kBusy;
@@ -66,6 +80,13 @@ Rig::State Rig::Install(uint64_t nodes, const std::string& default_class, const 
 void Rig::BusyTick() {
   last_change_ = world_.now;
   Tick();
+}
+
+void Rig::Wait(Clock::Duration time) {
+  last_change_ = world_.now;
+  const Clock::Duration end = world_.now + time;
+  world_.After(time, [] {});  // no tick jumps over an event
+  while (world_.now < end) Tick();
 }
 
 const Json& Rig::Condition(const char* type) const {
@@ -83,6 +104,7 @@ bool Rig::MayWrite() {
 
 void Rig::StartOperator() {
   writes_left_.reset();
+  world_.api.SyncChanges(store_, {});  // it lists all objects
   const auto open = [this](const std::string&, const std::string&) {
     return OpenDatabase(world_.servers, [this] { return ++calls_, MayWrite(); });
   };
@@ -97,6 +119,39 @@ void Rig::StartOperator() {
   last_change_ = world_.now;
 }
 
+// Returns true if an event was due.
+bool Rig::RunEvents() {
+  world_.actor = Actor::kDisturbance;
+  bool ran = false;
+  for (; !world_.events.empty() && world_.events.begin()->first <= world_.now; ran = true) {
+    world_.events.extract(world_.events.begin()).mapped()();
+  }
+  if (world_.api.writes != writes_after_tick_) world_.disturbed_at = world_.now;
+  return ran;
+}
+
+void Rig::DeliverWatches() {
+  std::set<kube::Kind> late = world_.frozen_watches;
+  for (const kube::Kind& kind : kLateKinds) {
+    if (world_.watches_lag && world_.chance->OneIn(4)) late.insert(kind);
+  }
+  world_.stale_kinds = world_.api.SyncChanges(store_, late);
+  for (const kube::Kind& kind : world_.stale_kinds)
+    world_.Note(fmt::format("  (stale {})", kind.plural));
+  if (!world_.stale_kinds.contains(kube::kVolumeClaim)) world_.unseen_claims.clear();
+}
+
+void Rig::NoteWrite(const kube::Kind& kind, const Json& before, const Json& after) {
+  const Json& pods = kube::PartAt(after, "/spec/template");
+  if (pods == kube::PartAt(before, "/spec/template")) return;
+  const Json& spread = kube::PartAt(pods, "/spec/topologySpreadConstraints/0");
+  world_.Note(fmt::format("the operator {} {} {}: template {}{}, spread {} {}",
+                          before.is_null() ? "creates" : "changes", kind.name, kube::NameOf(after),
+                          kube::AnnotationOf(pods, "kdb.eraft.io/template"),
+                          CanNeverStart(pods) ? " (bad)" : "", kube::At<int>(spread, "/maxSkew", 0),
+                          kube::TextAt(spread, "/topologyKey")));
+}
+
 // Returns true if a pod, a server or another object has changed.
 bool Rig::RunKubernetes() {
   world_.actor = Actor::kKubernetes;
@@ -104,25 +159,29 @@ bool Rig::RunKubernetes() {
   const size_t lines = world_.trace.size();
   controllers_.Step();
   kubelets_.Step();
+  SchedulePods(world_);
+  autoscaler_.Step();
   const auto serves = [](const Json* pod) {
     return kube::NameOf(*pod).starts_with("my-proxy") && tasks::IsReady(*pod);
   };
   const bool clients_write = std::ranges::any_of(world_.All(kube::kPod), serves);
   const bool stepped = world_.servers.Step(world_.WallMillis(), clients_write);
   CheckRescue(world_);
+  promises_.AfterStep();
   return stepped || world_.api.writes != writes || world_.trace.size() != lines;
 }
 
 // Returns true if the operator has changed anything but its status and its Events.
 bool Rig::RunOperator() {
-  world_.api.SyncChanges(store_);
-  world_.unseen_claims.clear();
+  DeliverWatches();
+  activities_.BeforePass();
   const int writes = world_.api.writes, calls = calls_;
   const std::string version = kube::TextAt(world_.Cluster(), "/metadata/resourceVersion");
   world_.actor = Actor::kOperator;
   in_pass_ = true;
   reconciler_->Run({kNamespace, kName});
   in_pass_ = false;
+  activities_.AfterPass();
   world_.actor = Actor::kKubernetes;
   // A stalled operator goes on with calls that the servers refuse. Others show in the next step.
   int changes = world_.api.writes - writes + (Is("Stalled", "True") ? 0 : calls_ - calls);
@@ -138,17 +197,21 @@ bool Rig::RunOperator() {
     return true;
   }
   NoteStatus();
+  // The status cannot be newer than the watches.
+  if (!world_.stale_kinds.empty()) return true;
   CheckReady(world_);
+  CheckFaultTolerant(world_);
   CheckBackupHealthy(world_);
   CheckSharing(world_);
   return changes > 0;
 }
 
 void Rig::NoteStatus() {
-  for (const char* type : {"Ready", "Progressing", "Stalled", "BackupHealthy"}) {
+  for (const char* type : {"Ready", "Progressing", "Stalled", "BackupHealthy", "FaultTolerant"}) {
     const Json& condition = Condition(type);
     const std::string reason = kube::TextAt(condition, "/reason");
     const std::string message = kube::TextAt(condition, "/message");
+    if (type == std::string_view("FaultTolerant") && reason.ends_with("Unavailable")) continue;
     if (std::exchange(noted_[type], reason + message) == reason + message) continue;
     if (std::string_view(type) == "Progressing" && Condition("Ready")["message"] == message)
       continue;
@@ -174,11 +237,13 @@ void Rig::Tick() {
   // A KDBCluster without a status is an installation, which has the usual limits.
   if (Condition("Available").is_null()) served_ = false;
   const bool idle = world_.now - last_change_ >= 2 * kTick;
-  world_.now += !idle                                   ? kTick
-                : HasOutage() && !Is("Stalled", "True") ? kIdleTickInOutage
-                                                        : kIdleTick;
-  bool changed = RunKubernetes();
+  Clock::Duration step = HasOutage() && !Is("Stalled", "True") ? kIdleTickInOutage : kIdleTick;
+  if (!world_.events.empty()) step = std::min(step, world_.events.begin()->first - world_.now);
+  world_.now += idle && step > kTick ? step : kTick;
+  bool changed = RunEvents();
+  changed |= RunKubernetes();
   changed |= RunOperator();
+  writes_after_tick_ = world_.api.writes;
   if (changed) last_change_ = world_.now;
   const Json& spec = world_.Cluster()["spec"];
   const bool planned =
@@ -191,12 +256,18 @@ Rig::State Rig::Settle() {
   for (int ticks = 0; ticks < kMostTicks && world_.violation.empty(); ++ticks) {
     Tick();
     const Clock::Duration silence = world_.now - last_change_;
-    if (silence < 2 * kTick) continue;
-    if (Is("Stalled", "True")) return State::kStalled;
+    if (silence < 2 * kTick || !world_.events.empty()) continue;
+    if (Is("Stalled", "True")) {
+      promises_.CheckTemplates();
+      return State::kStalled;
+    }
     // Scaling stays in Progressing until the cluster wakes.
     const bool done =
         Is("Progressing", "False") || kube::TextAt(Condition("Ready"), "/reason") == "Hibernated";
-    if (Is("Ready", "True") && done && !AwaitsJob()) return State::kAtRest;
+    if (Is("Ready", "True") && done && !AwaitsJob()) {
+      promises_.RequirePlacement();
+      return State::kAtRest;
+    }
     if (silence > (HasOutage() ? kLongestOutage : kLongestSilence)) {
       world_.Violate("nothing happens, and Stalled is False");
     }
@@ -212,8 +283,9 @@ bool Rig::AwaitsJob() const {
       reason == "NoBackup" || reason == "BackupTooOld" || reason == "BackupFailed";
   return (Is("BackupHealthy", "True") || asks_for_job) &&
          world_.now - last_change_ < kLongestSilence / 2 &&
-         std::ranges::any_of(world_.All(kube::kJob),
-                             [](const Json* job) { return !job->contains("status"); });
+         std::ranges::any_of(world_.All(kube::kJob), [](const Json* job) {
+           return !IsPlaceholder(*job) && !job->contains("status");
+         });
 }
 
 void Rig::CheckQuiet() {

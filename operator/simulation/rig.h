@@ -8,8 +8,11 @@
 #include <string>
 
 #include "operator/controller/reconciler.h"
+#include "operator/simulation/activities.h"
+#include "operator/simulation/autoscaler.h"
 #include "operator/simulation/controllers.h"
 #include "operator/simulation/kubelets.h"
+#include "operator/simulation/promises.h"
 #include "operator/simulation/world.h"
 
 namespace kdb::simulation {
@@ -26,6 +29,8 @@ class Rig {
   void BusyTick();
   // Leaves the cluster alone until it has reached its spec, or is stalled and stays so.
   State Settle();
+  // Leaves the cluster alone for this time.
+  void Wait(Clock::Duration time);
   // The operator of a cluster at rest must soon stop writing.
   void CheckQuiet();
 
@@ -41,6 +46,9 @@ class Rig {
 
  private:
   void Tick();
+  bool RunEvents();
+  void DeliverWatches();
+  void NoteWrite(const kube::Kind& kind, const Json& before, const Json& after);
   bool RunKubernetes();
   bool RunOperator();
   bool MayWrite();
@@ -51,6 +59,9 @@ class Rig {
   World world_;
   Controllers controllers_{world_};
   Kubelets kubelets_{world_};
+  Autoscaler autoscaler_{world_};
+  Promises promises_{world_};
+  Activities activities_{world_};
   kube::Store store_;
   obs::Registry metrics_;
   const obs::Logger logger_ = obs::NullLogger();
@@ -58,6 +69,7 @@ class Rig {
 
   bool in_pass_ = false;
   std::optional<int> writes_left_;
+  int writes_after_tick_ = 0;
   int calls_ = 0;  // that change something in a server
   Clock::Duration last_change_{0};
   bool served_ = false;  // since the last planned stop

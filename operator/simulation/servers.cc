@@ -169,6 +169,7 @@ absl::Status Servers::Remove(uint64_t gid, uint64_t member) {
 
 absl::Status Servers::HandOver(uint64_t gid, uint64_t to) {
   if (!HasLeader(gid)) return absl::UnavailableError("the group has no leader");
+  transfers += to != 0 ? 1 : 0;
   Leadership& leadership = groups.at(gid);
   for (const catalog::Member& member : Find(gid)->members()) {
     const bool wanted = to == 0 ? member.id() != leadership.leader : member.id() == to;

@@ -70,6 +70,7 @@ class Servers {
   std::map<uint64_t, Leadership> groups;
   std::map<uint64_t, Volume> stored;          // the newest backup of each group
   std::set<std::string> remembered_commands;  // in meta's state
+  int transfers = 0;                          // of leadership to a chosen member
 
  private:
   bool Elect(const catalog::Group& group);

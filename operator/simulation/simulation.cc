@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "operator/simulation/checks.h"
+#include "operator/simulation/cloud.h"
 #include "operator/simulation/disturbances.h"
 #include "operator/simulation/person.h"
 #include "operator/simulation/rig.h"
@@ -16,11 +17,11 @@ namespace kdb::simulation {
 namespace {
 
 constexpr int kLongestWave = 50;  // ticks
-constexpr int kMostActions = 16;
+constexpr int kMostActions = 24;
 // The operator quotes why a pod has not started only when the pod is a minute old.
 constexpr int kPatience = 35;  // ticks
 
-void DisturbFor(Rig& rig, Random& random, int ticks, bool shared) {
+void DisturbFor(Rig& rig, Random& random, int ticks, Options options) {
   World& world = rig.world();
   const Stage stage{world, rig.controllers(), random,
                     [&](int writes) { rig.KillOperatorAfter(writes); }};
@@ -29,9 +30,10 @@ void DisturbFor(Rig& rig, Random& random, int ticks, bool shared) {
     world.actor = Actor::kDisturbance;
     const auto [first, last] = undos.equal_range(tick);
     for (auto undo = first; undo != last; ++undo) undo->second();
-    if (shared && (tick == 0 || random.OneIn(8))) ChangeSharing(world, random);
+    if (options.shared && (tick == 0 || random.OneIn(8))) ChangeSharing(world, random);
     for (bool more = tick == 0 || random.OneIn(7); more; more = random.OneIn(3)) {
-      Disturbance disturbance = Disturb(stage);
+      Disturbance disturbance =
+          options.cloud && random.OneIn(2) ? DisturbCloud(stage) : Disturb(stage);
       if (!disturbance.undo || (!disturbance.must_end && random.OneIn(2))) continue;
       const int due = tick + 1 + static_cast<int>(random.Uniform(12));
       undos.emplace(due, std::move(disturbance.undo));
@@ -78,17 +80,21 @@ void Recover(Rig& rig, Person& person) {
 
 }  // namespace
 
-Report Run(uint64_t seed, bool shared) {
+Report Run(uint64_t seed, Options options) {
   Random random(seed);
   Rig rig;
   const char* default_class = random.OneIn(3) ? kNetworkClass : kLocalClass;
   const uint64_t nodes = 2 + random.Uniform(4);
-  if (rig.Install(nodes, default_class, DrawSpec(random)) == Rig::State::kAtRest) {
+  Installation first{nodes, default_class, DrawSpec(random)};
+  if (options.cloud) DrawCloud(rig.world(), random, first);
+  if (rig.Install(first.nodes, first.default_class, first.spec) == Rig::State::kAtRest) {
     Person person(rig.world(), rig.controllers());
-    DisturbFor(rig, random, 4 + static_cast<int>(random.Uniform(30)), shared);
+    // A long wave seldom leaves a cluster well enough for repairs and member moves.
+    const uint64_t spread = options.cloud && random.OneIn(2) ? 4 : 30;
+    DisturbFor(rig, random, 4 + static_cast<int>(random.Uniform(spread)), options);
     // A second wave meets the rescues and recoveries that the person has begun.
     if (rig.Settle() == Rig::State::kStalled && random.OneIn(2) && Help(rig, person, "Stalled")) {
-      DisturbFor(rig, random, 8, shared);
+      DisturbFor(rig, random, 8, options);
     }
     Recover(rig, person);
   } else {

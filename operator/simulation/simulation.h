@@ -12,8 +12,13 @@ struct Report {
   std::vector<std::string> trace;
 };
 
-// The result depends only on the seed.
-// With `shared`, limits of databases and the balancer's setting change, too.
-Report Run(uint64_t seed, bool shared = false);
+// Without these options a seed draws the same disturbances as ever, so kept seeds stay useful.
+struct Options {
+  bool shared = false;  // limits of databases and the balancer's setting change too
+  bool cloud = false;   // cloud.h draws the nodes and half of the disturbances
+};
+
+// The result depends only on the arguments.
+Report Run(uint64_t seed, Options options = {});
 
 }  // namespace kdb::simulation

@@ -16,10 +16,14 @@ uint64_t NumberIn(const char* variable, uint64_t otherwise) {
   return text == nullptr ? otherwise : std::stoull(text);
 }
 
+Report RunSeed(uint64_t seed) {
+  return Run(seed, {.shared = seed % 2 == 0, .cloud = seed % 5 != 0});
+}
+
 TEST(OperatorSimulation, SeedsPass) {
   const uint64_t first = NumberIn("KDB_FIRST_SEED", 1), seeds = NumberIn("KDB_SEEDS", 50);
   for (uint64_t seed = first; seed < first + seeds; ++seed) {
-    const Report report = simulation::Run(seed, /*shared=*/seed % 2 == 0);
+    const Report report = RunSeed(seed);
     if (seeds == 1) fmt::print("{}\n", fmt::join(report.trace, "\n"));
     EXPECT_TRUE(report.violation.empty())
         << fmt::format("KDB_FIRST_SEED={} KDB_SEEDS=1: {}", seed, report.violation);
@@ -37,8 +41,8 @@ TEST(OperatorSimulation, SeedsThatOnceFailedPass) {
 }
 
 TEST(OperatorSimulation, ARunDependsOnlyOnItsSeed) {
-  EXPECT_EQ(simulation::Run(7).trace, simulation::Run(7).trace);
-  EXPECT_NE(simulation::Run(7).trace, simulation::Run(8).trace);
+  EXPECT_EQ(RunSeed(7).trace, RunSeed(7).trace);
+  EXPECT_NE(RunSeed(7).trace, RunSeed(8).trace);
 }
 
 }  // namespace

@@ -13,9 +13,13 @@ namespace {
 
 std::string NamespaceFor(const kube::Kind& kind) { return kind.namespaced ? kNamespace : ""; }
 
+int64_t WallMillisAt(Clock::Duration time) { return 1'800'000'000'000 + time.count() / 1'000'000; }
+
 }  // namespace
 
-std::string World::Timestamp() const { return controller::Timestamp(WallMillis()); }
+int64_t World::WallMillis() const { return WallMillisAt(now); }
+
+std::string World::Timestamp(Duration time) { return controller::Timestamp(WallMillisAt(time)); }
 
 const Json* World::Find(const kube::Kind& kind, const std::string& name) const {
   return api.Find(kind, NamespaceFor(kind), name);
@@ -55,14 +59,37 @@ absl::Status World::PatchSpec(const Json& patch) {
   return status;
 }
 
-void World::AddNode() {
-  const std::string name = fmt::format("node-{}", api.NamesOf(kube::kNode).size());
-  Create(kube::kNode,
-         {{"metadata", {{"name", name}, {"labels", {{"kubernetes.io/hostname", name}}}}}});
-  SetNodeReady(name, true);
+Json World::NextNode(const std::string& zone) const {
+  const std::string name = fmt::format("node-{}", nodes_made);
+  Json node;
+  node["metadata"] = {{"name", name},
+                      {"labels", {{kHostKey, name}, {"kubernetes.io/arch", "amd64"}}}};
+  if (!zone.empty()) node["metadata"]["labels"][kZoneKey] = zone;
+  node["status"]["allocatable"]["cpu"] = fmt::format("{}m", node_millicores);
+  node["status"]["conditions"][0] = {
+      {"type", "Ready"}, {"status", "True"}, {"lastTransitionTime", Timestamp()}};
+  return node;
+}
+
+std::string World::AddNode(const std::optional<std::string>& zone) {
+  const Json node = NextNode(zone.value_or(zones[nodes_made % zones.size()]));
+  ++nodes_made;
+  Create(kube::kNode, node);
+  return kube::NameOf(node);
+}
+
+void World::SetCapacity(const std::string& node, int millicores) {
+  Patch(kube::kNode, node,
+        {{"status", {{"allocatable", {{"cpu", fmt::format("{}m", millicores)}}}}}});
+}
+
+void World::SetCordon(const std::string& node, bool cordoned) {
+  Note(node + (cordoned ? " is cordoned" : " is uncordoned"));
+  Patch(kube::kNode, node, {{"spec", {{"unschedulable", cordoned}}}});
 }
 
 void World::SetNodeReady(const std::string& node, bool ready) {
+  if (IsUp(node) == ready || destroyed_nodes.contains(node)) return;
   const Json condition{{"type", "Ready"},
                        {"status", ready ? "True" : "Unknown"},
                        {"lastTransitionTime", Timestamp()}};
@@ -72,6 +99,19 @@ void World::SetNodeReady(const std::string& node, bool ready) {
 bool World::IsUp(const std::string& node) const {
   const Json* object = Find(kube::kNode, node);
   return object != nullptr && kube::TextAt(*object, "/status/conditions/0/status") == "True";
+}
+
+void World::After(Duration delay, std::function<void()> event) {
+  events.emplace(now + delay, std::move(event));
+}
+
+void World::DeliverSecret(Duration delay) {
+  After(delay, [this] {
+    if (Find(kube::kSecret, kLateSecret) != nullptr) return;
+    Note("the late Secret is written");
+    Create(kube::kSecret,
+           {{"metadata", {{"name", kLateSecret}}}, {"data", {{"password", "cA=="}}}});
+  });
 }
 
 void World::Note(const std::string& line) {

@@ -1,8 +1,11 @@
 // Everything that exists in a simulation, but for the operator. All objects are in one namespace.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
+#include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -10,6 +13,7 @@
 #include "operator/kube/fake_api_test.h"
 #include "operator/simulation/servers.h"
 #include "pkg/base/clock.h"
+#include "pkg/base/random.h"
 
 namespace kdb::simulation {
 
@@ -20,16 +24,30 @@ inline constexpr char kName[] = "my";
 inline constexpr char kGoodImage[] = "eraftkdb/eraftkdb:0.1.0";  // it has no TLS
 inline constexpr char kMissingImage[] = "eraftkdb/missing:0.1.0";
 inline constexpr char kMissingSecret[] = "typo";
-// Volumes of the first class belong to a node, and cannot grow. The others can, and fit all nodes.
-inline constexpr char kLocalClass[] = "local";
-inline constexpr char kNetworkClass[] = "network";
+inline constexpr char kLateSecret[] = "external";
+inline constexpr char kBadSetting[] = "block-cache";  // a server exits if it has this setting
+
+inline constexpr char kLocalClass[] = "local";      // its volumes belong to a node, and cannot grow
+inline constexpr char kManualClass[] = "manual";    // the same, but a person creates the volumes
+inline constexpr char kZonalClass[] = "zonal";      // its volumes belong to a zone
+inline constexpr char kNetworkClass[] = "network";  // its volumes reach all nodes
+
+inline constexpr char kHostKey[] = "kubernetes.io/hostname";
+inline constexpr char kZoneKey[] = "topology.kubernetes.io/zone";
+inline constexpr int kRoomyNode = 64'000;  // millicores
+
+// The operator's watches of these kinds can be late.
+inline constexpr kube::Kind kLateKinds[] = {kube::kCluster,    kube::kConfigMap, kube::kJob,
+                                            kube::kNode,       kube::kPod,       kube::kStatefulSet,
+                                            kube::kVolumeClaim};
 
 enum class Actor { kKubernetes, kDisturbance, kOperator, kPerson };
 
 struct World final : Clock {
   Duration Monotonic() const override { return now; }
-  int64_t WallMillis() const override { return 1'800'000'000'000 + now.count() / 1'000'000; }
-  std::string Timestamp() const;
+  int64_t WallMillis() const override;
+  std::string Timestamp() const { return Timestamp(now); }
+  static std::string Timestamp(Duration time);
 
   // Null if there is none.
   const Json* Find(const kube::Kind& kind, const std::string& name) const;
@@ -45,9 +63,18 @@ struct World final : Clock {
   // Fails if a rule of the CRD refuses it.
   absl::Status PatchSpec(const Json& patch);
 
-  void AddNode();
+  // The object that AddNode would create.
+  Json NextNode(const std::string& zone) const;
+  // Returns the node's name. By default, the zones take turns.
+  std::string AddNode(const std::optional<std::string>& zone = std::nullopt);
+  void SetCapacity(const std::string& node, int millicores);
+  void SetCordon(const std::string& node, bool cordoned);
   void SetNodeReady(const std::string& node, bool ready);
   bool IsUp(const std::string& node) const;
+
+  void After(Duration delay, std::function<void()> event);
+  // Another controller writes a password to kLateSecret after this time.
+  void DeliverSecret(Duration delay);
 
   void Note(const std::string& line);
   // The seed fails with its first violation.
@@ -59,11 +86,28 @@ struct World final : Clock {
   Actor actor = Actor::kKubernetes;  // of the calls that are made now
 
   std::string default_class = kLocalClass;
-  bool quota_is_full = false;
+  std::vector<std::string> zones{""};  // an empty name: the nodes have no zone label
+  int node_millicores = kRoomyNode;    // of new nodes
+  std::optional<std::chrono::seconds> autoscaler_delay;  // nothing: there is no autoscaler
+  std::chrono::seconds dns_delay{0};                     // until the name of a new server resolves
+  std::optional<Random> chance;  // nothing: the scheduler takes pods and nodes by name
+  bool watches_lag = false;      // at random, which needs `chance`
+
+  std::multimap<Duration, std::function<void()>> events;  // by the time at which they are due
+  size_t nodes_made = 0;
+  size_t volumes_made = 0;
+  Duration disturbed_at{0};  // the last change of an object by a disturbance, an event or a person
+  std::set<kube::Kind> frozen_watches;
+  std::set<kube::Kind> stale_kinds;      // the operator's present pass lacks changes of these
+  std::set<std::string> policies;        // admission.h has their names
+  std::map<kube::Kind, int64_t> quotas;  // the most objects of a kind
+  bool quota_is_full = false;            // no pod can be created, even in place of another
+  std::set<std::string> exhausted_classes;
+  std::set<std::string> down_zones;
   std::set<std::string> hanging_pods;     // by uid; their containers never start or go on
   std::set<std::string> destroyed_nodes;  // these never return
   std::set<std::string> full_nodes;       // they have no room for a pod, and do not show that
-  std::set<std::string> unseen_claims;    // they were deleted after the operator's last pass
+  std::set<std::string> unseen_claims;    // the operator has not heard of their deletion
   // An accepted rescue must keep each group's writes from before this time.
   std::map<uint64_t, int64_t> promised_ms;
 

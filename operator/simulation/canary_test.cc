@@ -1,0 +1,88 @@
+// A bad pod template stops one member, and no more.
+#include <chrono>
+
+#include "operator/simulation/admission.h"
+#include "operator/simulation/fixture_test.h"
+
+namespace kdb::simulation {
+namespace {
+
+class CanaryTest : public ScriptedTest {
+ protected:
+  void Mistype() {
+    Change(R"({"config": {"kv": {"block-cache": "lots"}}})");
+    EXPECT_EQ(Settle(), "ServersFail");
+    EXPECT_EQ(CountPods(CanNeverStart), 1);
+  }
+  // A member of the first group that has the previous template.
+  std::string Survivor() {
+    return CanNeverStart(*world_.Find(kube::kPod, "my-shard-1-2")) ? "my-shard-1-1"
+                                                                   : "my-shard-1-2";
+  }
+  void ExpectLostPodReturns() {
+    world_.Delete(kube::kPod, Survivor());
+    EXPECT_EQ(Settle(), "ServersFail");
+    EXPECT_EQ(CountPods(CanNeverStart), 1);
+    EXPECT_TRUE(Serves());
+    Obey();
+    EXPECT_EQ(Settle(), "Healthy");
+  }
+};
+
+TEST_F(CanaryTest, LostPodsOfAllGroupsReturnWithThePreviousTemplate) {
+  Install(R"({"shards": {"count": 2}})");
+  Mistype();
+  for (const char* pod : {"my-shard-2-0", "my-shard-2-1"}) world_.Delete(kube::kPod, pod);
+  ExpectLostPodReturns();
+}
+
+TEST_F(CanaryTest, TheCanaryGetsThePreviousTemplateWhenASecondMemberIsDown) {
+  Install(R"({"replacementDelay": "Never"})");
+  Mistype();
+  world_.SetNodeReady(NodeOf(Survivor()), false);
+  rig_.Wait(std::chrono::minutes(3));
+  EXPECT_TRUE(Serves());
+}
+
+TEST_F(CanaryTest, AStatefulSetThatIsRecreatedForLargerVolumesKeepsThePreviousTemplate) {
+  Install("{}", 3, kNetworkClass);
+  Mistype();
+  Change(R"({"shards": {"storage": {"size": "20Gi"}}})");
+  Settle();
+  ExpectLostPodReturns();
+}
+
+TEST_F(CanaryTest, AStatefulSetStaysIfAPolicyWouldRefuseItsSuccessor) {
+  Install("{}", 3, kNetworkClass);
+  world_.policies = {kNoStatefulSets};
+  Change(R"({"shards": {"storage": {"size": "20Gi"}}})");
+  EXPECT_EQ(Settle(), "ObjectRefused");
+  EXPECT_EQ(Lines("the operator deletes StatefulSet"), 0);
+  Obey();
+  EXPECT_EQ(Settle(), "Healthy");
+}
+
+TEST_F(CanaryTest, AGoodTemplateRestartsEachMemberOnceDespiteLateNames) {
+  Install();
+  world_.dns_delay = std::chrono::seconds(30);
+  Change(R"({"config": {"kv": {"log-level": "debug"}}})");
+  EXPECT_EQ(Settle(), "Healthy");
+  world_.Delete(kube::kPod, "my-shard-1-0");
+  EXPECT_EQ(Settle(), "Healthy");
+  EXPECT_EQ(Lines("the operator deletes Pod"), 3);
+}
+
+// The parameter is the number of writes before the operator dies.
+class KilledCanaryTest : public CanaryTest, public ::testing::WithParamInterface<int> {};
+
+TEST_P(KilledCanaryTest, TheNextOperatorRestoresThePreviousTemplate) {
+  Install();
+  rig_.KillOperatorAfter(GetParam());
+  Mistype();
+  ExpectLostPodReturns();
+}
+
+INSTANTIATE_TEST_SUITE_P(AtEachWrite, KilledCanaryTest, ::testing::Range(0, 14));
+
+}  // namespace
+}  // namespace kdb::simulation
