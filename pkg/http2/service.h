@@ -33,6 +33,8 @@ class Call {
   // The answer, once, during Start or later: an encoded message, or an error (whose codes are
   // gRPC's). Destroys nothing before it returns.
   virtual void Finish(absl::Status status, std::string response) = 0;
+  // Call it before Finish. The connection ends when its calls are answered, as in a drain.
+  virtual void EndConnection() = 0;
 };
 
 // What a service keeps for a call. Destroyed when the call is over: answered, or given up by its

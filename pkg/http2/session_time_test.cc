@@ -231,6 +231,17 @@ TEST_F(ShutdownTest, CallsUnderWayAreFinished) {
   EXPECT_EQ(session_->failure(), Failure::kNone);
 }
 
+TEST_F(ShutdownTest, ACallCanEndItsConnection) {
+  service_.hold = true;
+  Start();
+  Answer& answer = Ask(EchoHeaders(), Framed("x"));
+  service_.held.front()->call->EndConnection();
+  Finish(service_.held.front(), "done");
+  Pump();
+  EXPECT_EQ(answer.body, Framed("done"));
+  EXPECT_TRUE(session_->ended());
+}
+
 TEST_F(ShutdownTest, LaterCallsAreIgnored) {
   service_.hold = true;
   Start();

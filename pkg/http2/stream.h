@@ -50,6 +50,7 @@ class Session::Stream final : public Call, private Deadlines::Waiter {
   }
   std::string_view request() const override { return request_; }
   void Finish(absl::Status status, std::string response) override;
+  void EndConnection() override { session_.Shutdown(); }
 
  private:
   static ssize_t ReadResponse(nghttp2_session* http, int32_t id, uint8_t* out, size_t size,
