@@ -22,13 +22,13 @@ REMAINING = {
     "pkg/proxy/hot_keys/key_probe.cc": 1,
     "pkg/proxy/push/counted_zadd.cc": 1,
     "pkg/proxy/push/subscriber.cc": 1,
-    "pkg/proxy/session/session.cc": 6,
+    "pkg/proxy/session/session.cc": 3,
     "pkg/proxy/session/session_diagnostics.cc": 3,
     "pkg/proxy/session/session_pubsub.cc": 3,
     "pkg/proxy/session/session_transaction.cc": 3,
     "pkg/proxy/session/session_users.cc": 4,
     "pkg/proxy/session/tracking.cc": 5,
-    "pkg/proxy/session/transaction.cc": 5,
+    "pkg/proxy/session/transaction.cc": 6,
 }
 
 ROW = re.compile(r'\(\s*"([a-z][\w.|-]*)",')

@@ -65,7 +65,13 @@ void Acceptor::OnAccepted(size_t thread, const asio::error_code& error,
   }
   shared_.info.connections_received.fetch_add(1);
   shared_.metrics.accepted.Increment();
-  if (shared_.info.connected.load() >= shared_.info.max_clients) {
+  // Clients that have hung up give their places to new ones.
+  const uint64_t hung_up = shared_.hung_up.load();
+  const uint64_t connected = shared_.info.connected.load();
+  if (hung_up > 0 && connected >= shared_.info.max_clients) {
+    for (IoThread* each : threads_) each->MakeRoomForClient();
+  }
+  if (connected >= shared_.info.max_clients + hung_up) {
     shared_.info.connections_rejected.fetch_add(1);
     shared_.metrics.rejected.Increment();
     Refuse(thread, std::move(socket));

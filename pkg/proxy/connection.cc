@@ -50,6 +50,8 @@ void Connection::Resume(std::string input, bool wide) {
   session_.NoteServed();
   wide_ = wide;
   input_ = std::move(input);
+  has_requests_ = !input_.empty();
+  if (has_requests_ && !wide) NoteStarted(routing::kTurnBytes);  // its pipeline goes on
   Start();
   if (!input_.empty()) thread_.MarkDirty(*this);
 }
@@ -95,6 +97,9 @@ void Connection::CloseIfPeerLeft() {
 void Connection::OnReadable() {
   if (session_.blocked()) return WatchBlockedClient();
   if (ended_ || !MayRun()) return;  // Turn goes on
+  // The end of the stream must not overtake requests that were read.
+  if (has_requests_) return thread_.MarkDirty(*this);
+  if (read_all_ && input_.empty() && session_.replies().empty()) NoteNewPipeline();
   std::string_view data;
   const size_t most = ReadableBytes();
   if (most == 0 || !ReadSome(most, &data)) return;
@@ -110,16 +115,18 @@ bool Connection::ReadSome(size_t most, std::string_view* data) {
   asio::error_code error;
   size_t n = socket_.ReadSome({static_cast<char*>(space.data()), space.size()}, error);
   *data = {static_cast<const char*>(space.data()), n};
+  read_all_ = n < space.size();
   if (!input_.empty()) *data = input_.append(*data);
   thread_.stats().NoteReceived(n);
   account_.NoteProgress(n);
   if (!error || error == asio::error::would_block || error == asio::error::try_again) return true;
-  if (error != asio::error::eof) {
+  if (error != asio::error::eof || unreachable_) {
     Close(CloseReason::kClient);
     return false;
   }
   // What it sent before is answered: it may have closed only its side.
   eof_ = ended_ = true;
+  thread_.NoteHangUp(*this);
   thread_.MarkDirty(*this);
   return false;
 }
@@ -138,11 +145,13 @@ void Connection::TakeInput(std::string_view data) {
   }
   kept_ = input_.size();
   thread_.stats().NoteInput(static_cast<int64_t>(kept_) - before);
-  CountInput(/*took_request=*/used > 0);
+  CountInput(/*took_request=*/used > 0 || offered_bytes_ > 0);
 }
 
 size_t Connection::RunRequests(std::string_view data) {
   size_t used = 0;
+  offered_bytes_ = 0;
+  has_requests_ = false;
   while (!ended_ && !closed_ && used < data.size() && MayRun()) {
     parser_.set_authenticated(session_.info().authenticated);
     switch (parser_.Parse(data.substr(used))) {
@@ -154,10 +163,13 @@ size_t Connection::RunRequests(std::string_view data) {
         session_.RefuseRequest(parser_.error(), read_at_);
         return data.size();
       case resp::RequestParser::Outcome::kRequest:
-        used += parser_.consumed();
         wide_ = parser_.args().size() >= kWideArguments;
-        if (parser_.args().empty()) break;
-        session_.Run(parser_.args(), parser_.consumed(), read_at_);
+        if (parser_.args().empty() || session_.Run(parser_.args(), parser_.consumed(), read_at_)) {
+          used += parser_.consumed();
+        } else {  // it is parsed again in its turn
+          offered_bytes_ = parser_.consumed();
+          parser_.Parse({});  // gives memory back
+        }
         break;
       case resp::RequestParser::Outcome::kTooLarge:
         used += parser_.consumed();
@@ -165,16 +177,30 @@ size_t Connection::RunRequests(std::string_view data) {
         break;
     }
   }
+  has_requests_ = !ended_ && used < data.size();
   return ended_ ? data.size() : used;
 }
 
 bool Connection::MayRun() {
-  if (!session_.ready()) return false;
+  if (in_line() || !session_.ready()) return false;
   // Its Turn is due: it writes, and closes if that does not help.
-  if (untaken_bytes() > thread_.limits().max_output_bytes) return false;
-  if (!thread_.router().backlogged()) return true;
-  thread_.NoteBlocked(*this);
-  return false;
+  return untaken_bytes() <= thread_.limits().max_output_bytes;
+}
+
+void Connection::RunWaiting() {
+  if (!in_line() && session_.RunWaiting() && !closed_) CountInput(/*took_request=*/true);
+}
+
+void Connection::OnTurn() {
+  RunWaiting();
+  if (has_requests_ && !closed_) TakeInput(input_);
+  if (!closed_) thread_.MarkDirty(*this);
+}
+
+void Connection::OnRefused(routing::Reply reply) {
+  session_.RefuseNext(reply.error_text());
+  OnTurn();
+  session_.RefuseNext({});
 }
 
 // --- Writing.
@@ -187,8 +213,9 @@ void Connection::OnReply() {
 void Connection::Turn() {
   if (closed_ || lingering_) return;
   const ConnectionLimits& limits = thread_.limits();
-  if (session_.RunWaiting() && !closed_) CountInput(/*took_request=*/true);
-  if (retiring_ && !ended_ && AtRest()) Drain();
+  if (in_line() && session_.replies().empty()) NoteAnswered();
+  RunWaiting();
+  if (retiring_ && !ended_ && (drains_later_ || AtRest())) Drain();
   if (!writing_) Write();
   if (closed_) return;
   CountOutput();
@@ -207,6 +234,7 @@ void Connection::Turn() {
 bool Connection::MayMove() {
   // A client may write all before it reads: it would wait for this connection, and that for it.
   if (writing_) return false;
+  if (in_line() || hung_up()) return false;
   return (session_.served() || wide_) && session_.movable() && !parser_.drops() && !ended_ &&
          !retiring_;
 }
@@ -228,6 +256,7 @@ bool Connection::Finished() const {
 }
 
 void Connection::Write() {
+  if (unreachable_) return DiscardOutput();
   while (!output_.empty()) {
     OutputBuffer::Gather gather;
     output_.Fill(&gather);
@@ -236,7 +265,7 @@ void Connection::Write() {
     size_t n =
         socket_.WriteSome(gather, ended_ && session_.replies().empty() ? MSG_MORE : 0, error);
     if (error == asio::error::would_block || error == asio::error::try_again) break;
-    if (error) return Close(CloseReason::kClient);
+    if (error) return OnWriteFailed();
     output_.Consume(n);
     unread_since_ = {};
     thread_.stats().NoteSent(n);

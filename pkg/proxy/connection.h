@@ -31,7 +31,7 @@ struct ConnectionLimits {
 inline constexpr size_t kFairOutput = 1 << 20;
 
 // Shared by its asynchronous operations. An idle one holds no buffer.
-class Connection : public std::enable_shared_from_this<Connection> {
+class Connection : public std::enable_shared_from_this<Connection>, public routing::LineClient {
  public:
   Connection(net::Socket socket, IoThread& thread, ClientInfo info);
 
@@ -46,7 +46,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // nothing meanwhile, so none of its commands meets a closed connection.
   void Retire() { retiring_ = true; }
   // Runs no more; closes when what was read is answered and the client has the replies.
-  void Drain() { End(CloseReason::kDrain); }
+  void Drain();
   void Close(CloseReason reason);
   const ClientInfo& info();
   // Closes it if its client stands still and holds memory that others wait for. Call it a few times
@@ -62,12 +62,19 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // Runs no more commands, and closes when the client has the replies.
   void End(CloseReason reason);
   bool ended() const { return ended_; }
+  // A write has failed, so no reply reaches the client.
+  bool unreachable() const { return unreachable_; }
   // Counts replies that wait for older ones, too.
   size_t untaken_bytes() const { return output_.bytes() + session_.replies().held_bytes(); }
   // Closes it if the client has closed its side, even if there is input left to read.
   void CloseIfPeerLeft();
 
  private:
+  void OnTurn() override;
+  void OnRefused(routing::Reply reply) override;
+  // Starts the command that the session holds back, if that command may start now.
+  void RunWaiting();
+
   void WaitReadable();
   void OnReadable();
   void WatchBlockedClient();
@@ -90,6 +97,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void StopCounting();
 
   void Write();
+  void OnWriteFailed();
+  void DiscardOutput();
   bool AtRest();
   bool Finished() const;
   void Linger();
@@ -102,7 +111,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
   std::string input_;             // of a request that is not whole, or may not run yet
   size_t kept_ = 0;               // input_.size() as the metrics know it
   net::Intake::Account account_;  // of input_, and the session's
-  size_t counted_unread_ = 0;     // as the reply room knows them
+  size_t offered_bytes_ = 0;      // of the first request of input_, if that request waits in line
+  net::Intake::Charge offered_charge_;  // counts those bytes instead of account_
+  size_t counted_unread_ = 0;           // as the reply room knows them
   size_t counted_queued_ = 0;
   Clock::Duration unread_since_{};  // with no byte taken; zero: not watched
   OutputBuffer output_;
@@ -110,13 +121,18 @@ class Connection : public std::enable_shared_from_this<Connection> {
 
   bool reading_ = false;  // waits for the socket
   bool writing_ = false;
-  bool dirty_ = false;        // Turn is due
-  bool blocked_ = false;      // the router will wake it
-  bool peeks_later_ = false;  // its client is blocked, and has sent more
-  bool wide_ = false;         // its last request, which may be unfinished, has very many arguments
+  bool dirty_ = false;         // Turn is due
+  bool blocked_ = false;       // the end of a pause will wake it
+  bool watched_ = false;       // by HangUps
+  bool has_requests_ = false;  // input_ may begin with a whole request
+  bool read_all_ = true;       // the last read left nothing in the socket
+  bool peeks_later_ = false;   // its client is blocked, and has sent more
+  bool wide_ = false;          // its last request, which may be unfinished, has very many arguments
   bool retiring_ = false;
-  bool ended_ = false;  // runs no more: end of file, QUIT, a protocol error, drain
+  bool drains_later_ = false;  // when it has left the line
+  bool ended_ = false;         // runs no more: end of file, QUIT, a protocol error, drain
   bool eof_ = false;
+  bool unreachable_ = false;
   bool lingering_ = false;  // all is answered, and this side closed
   bool closed_ = false;
   Clock::Duration linger_until_{};

@@ -18,6 +18,7 @@ constexpr std::chrono::seconds kSilence{1};
 void Connection::Close(CloseReason reason) {
   if (closed_) return;
   closed_ = true;
+  LeaveLine();
   session_.Close();
   StopCounting();
   thread_.stats().NoteInput(-static_cast<int64_t>(kept_));
@@ -26,13 +27,33 @@ void Connection::Close(CloseReason reason) {
   thread_.Remove(*this, reason);
 }
 
+// A client may send commands and close without reading. Its commands still run, as in Redis.
+void Connection::OnWriteFailed() {
+  const bool has_commands = !session_.ready() || has_requests_ || socket_.HasInput();
+  if (ended_ || session_.blocked() || !has_commands) return Close(CloseReason::kClient);
+  unreachable_ = true;
+  thread_.NoteHangUp(*this);
+  DiscardOutput();
+}
+
+void Connection::DiscardOutput() {
+  thread_.stats().NoteOutput(-static_cast<int64_t>(output_.bytes()));
+  output_ = {};
+}
+
 // The client is about to have every reply that it waits for.
 bool Connection::AtRest() {
   return session_.served() && !session_.held() && session_.replies().empty() && !output_.empty() &&
          input_.empty() && !socket_.HasInput();
 }
 
+void Connection::Drain() {
+  drains_later_ = in_line();
+  if (!drains_later_) End(CloseReason::kDrain);
+}
+
 void Connection::End(CloseReason reason) {
+  LeaveLine();
   ended_ = true;
   end_reason_ = reason;
   thread_.MarkDirty(*this);
@@ -41,6 +62,7 @@ void Connection::End(CloseReason reason) {
 void Connection::Linger() {
   if (eof_) return Close(end_reason_);
   lingering_ = true;
+  LeaveLine();
   session_.Close();  // nothing reaches the client any more, so PUBLISH must not count it
   quiet_since_ = thread_.clock().Monotonic();
   linger_until_ = quiet_since_ + kMaxLinger;

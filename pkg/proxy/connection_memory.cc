@@ -33,7 +33,10 @@ size_t Connection::ReadableBytes() {
 }
 
 void Connection::CountInput(bool took_request) {
-  account_.Hold(input_.size() + session_.input_bytes());
+  // A request in line is finished input. It is charged first, so the total never seems too low.
+  offered_charge_ = offered_bytes_ == 0 ? net::Intake::Charge()
+                                        : net::Intake::Charge(thread_.input(), offered_bytes_);
+  account_.Hold(input_.size() - offered_bytes_ + session_.input_bytes());
   // A transaction keeps the turn, because only its end frees its memory.
   const bool finished = took_request && session_.transaction_bytes() < kAlwaysReadBytes;
   if (finished || account_.held() < kAlwaysReadBytes) account_.EndTurn();
@@ -47,6 +50,7 @@ void Connection::CountOutput() {
 }
 
 void Connection::StopCounting() {
+  offered_charge_ = {};
   account_.Clear();
   CountOutput();
 }

@@ -7,7 +7,8 @@ namespace kdb::proxy {
 namespace {
 
 constexpr std::string_view kReasonNames[kCloseReasons] = {
-    "client", "protocol_error", "slow_reader", "drain", "timeout", "missed_messages", "killed"};
+    "client",  "protocol_error",  "slow_reader", "drain",
+    "timeout", "missed_messages", "killed",      "cut_off"};
 // The prefixes of errors that the cluster causes, unlike a client's mistakes, and their labels.
 constexpr std::pair<const char*, const char*> kClusterErrors[] = {
     {"OOM", "oom"}, {"TIMEOUT", "timeout"}, {"UNKNOWN", "unknown"}, {"CLUSTERDOWN", "clusterdown"}};

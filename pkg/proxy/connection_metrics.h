@@ -22,8 +22,9 @@ enum class CloseReason : uint8_t {
   kTimeout,         // a request, or a handshake or an answer of the KV API, made no progress
   kMissedMessages,  // a subscriber has to learn of a gap
   kKilled,          // CLIENT KILL
+  kCutOff,          // its command timed out at a shard group that only other proxies reach
 };
-inline constexpr size_t kCloseReasons = 7;
+inline constexpr size_t kCloseReasons = 8;
 
 // Command families, as the command table groups them.
 class Families {

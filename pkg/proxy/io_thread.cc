@@ -77,7 +77,7 @@ IoThread::IoThread(const IoThreadOptions& options, IoShared& shared, uint64_t se
   for (const redis::Command* command : redis::AllCommands()) {
     AddHandlers(std::span(command, 1), &handlers_);
   }
-  router_->SetResume([this] { ResumeBlocked(); });
+  router_->lines().SetHangUpCheck([this] { CheckHangUps(); });
   router_->SetFence([this](uint64_t gid, Task then) { subscribers_.Fence(gid, std::move(then)); });
   if (options.index != 0) return;
   events_keeper_.emplace(*router_);
@@ -164,6 +164,7 @@ Connection& IoThread::Add(net::Socket socket, ClientInfo info) {
 
 void IoThread::Remove(Connection& connection, CloseReason reason) {
   shared_.info.connected.fetch_sub(1);
+  if (hung_up_.erase(connection.session().info().id) > 0) shared_.hung_up.fetch_sub(1);
   shared_.metrics.connections.Decrement();
   if (!connection.session().info().tls) shared_.metrics.plain_connections.Decrement();
   shared_.metrics.closed[static_cast<size_t>(reason)]->Increment();
@@ -228,9 +229,36 @@ void IoThread::TurnDirty() {
   CheckDrained();
 }
 
-void IoThread::NoteBlocked(Connection& connection) {
-  if (std::exchange(connection.blocked_, true)) return;
-  blocked_.push_back(connection.weak_from_this());
+void IoThread::WatchForHangUp(Connection& connection) {
+  if (connection.watched_) return;
+  connection.watched_ =
+      hang_ups_.Watch(connection.socket_.tcp().native_handle(), connection.session().info().id);
+}
+
+void IoThread::NoteHangUp(Connection& connection) {
+  connection.NoteHangUp();
+  if (hung_up_.insert(connection.session().info().id).second) shared_.hung_up.fetch_add(1);
+}
+
+void IoThread::CheckHangUps() {
+  hang_ups_.Take([this](uint64_t id) {
+    const auto found = connections_.find(id);
+    if (found != connections_.end()) NoteHangUp(*found->second);
+  });
+  while ((input().waiting() > 0 || input().full()) && router_->lines().RefuseForMemory()) {
+  }
+}
+
+void IoThread::MakeRoomForClient() {
+  executor_.Post([this] {
+    while (!hung_up_.empty() && shared_.info.connected.load() >= shared_.info.max_clients) {
+      // Those in line go first. The others are being served, and may still read their replies.
+      auto in_line = [this](uint64_t id) { return connections_.at(id)->in_line(); };
+      auto oldest = std::ranges::find_if(hung_up_, in_line);
+      if (oldest == hung_up_.end()) oldest = hung_up_.begin();
+      connections_.at(*oldest)->Close(CloseReason::kClient);
+    }
+  });
 }
 
 void IoThread::ResumeBlocked() {
@@ -245,7 +273,7 @@ void IoThread::ResumeBlocked() {
 }
 
 void IoThread::NotePaused(Connection& connection, PauseScope scope) {
-  NoteBlocked(connection);
+  if (!std::exchange(connection.blocked_, true)) blocked_.push_back(connection.weak_from_this());
   const PauseScope before = std::exchange(paused_, std::max(paused_, scope));
   if (before == PauseScope::kNothing) executor_.PostAfter(kPauseCheck, [this] { WatchPause(); });
 }

@@ -9,6 +9,7 @@
 #include <atomic>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <thread>
 #include <unordered_map>
@@ -27,6 +28,7 @@
 #include "pkg/proxy/diagnostics/monitors.h"
 #include "pkg/proxy/events_keeper.h"
 #include "pkg/proxy/function_copies.h"
+#include "pkg/proxy/hang_ups.h"
 #include "pkg/proxy/push/subscriber_index.h"
 #include "pkg/proxy/push/tracker.h"
 #include "pkg/proxy/push/tracking_check.h"
@@ -73,6 +75,8 @@ struct IoShared {
   obs::LimitedLog refusals{logger};
   std::vector<IoThread*> threads{};      // before the first starts
   std::atomic<int64_t> output_bytes{0};  // unread replies of all clients
+  std::atomic<uint64_t> hung_up{
+      0};  // connections that stay only for the commands of clients that left
   ShardWatch shards{logger};
   CrossSlotTotals cross_slots{};
   MonitorHub monitors{};
@@ -104,6 +108,8 @@ class IoThread {
   void Adopt(asio::ip::tcp::socket socket, uint64_t client_id);
   // As ClientGate::Refuse.
   void Refuse(asio::ip::tcp::socket socket, std::string_view reply);
+  // Closes connections whose clients have hung up, oldest first, until max-clients has room.
+  void MakeRoomForClient();
   void SetCatalog(std::shared_ptr<const shard::SlotTable> table);
   // Of the catalog that its router has taken; 0: none yet.
   uint64_t catalog_version() const { return catalog_version_.load(); }
@@ -129,6 +135,8 @@ class IoThread {
   void Hold() { ++holds_; }
   void Release();
 
+  // As in ShardWatch.
+  bool cut_off() const { return shared_.shards.cut_off(); }
   ClientGate& gate() { return gate_; }
   routing::Router& router() { return *router_; }
   SubscriberIndex& subscribers() { return subscribers_; }
@@ -154,8 +162,9 @@ class IoThread {
   void CollectCounts(absl::AnyInvocable<void()> done);
   // Its Turn comes at the end of this turn of the loop.
   void MarkDirty(Connection& connection);
-  // Its Turn comes when the router has room.
-  void NoteBlocked(Connection& connection);
+  // The connection is in line, and so is not read.
+  void WatchForHangUp(Connection& connection);
+  void NoteHangUp(Connection& connection);
   // Its Turn comes when the pause no longer has this scope.
   void NotePaused(Connection& connection, PauseScope scope);
   // Visits the client with this id, or all if it is 0. Returns how often `visit` returned true.
@@ -174,6 +183,7 @@ class IoThread {
   void NoteLoad();
   void DrainSilent(std::chrono::milliseconds silence);
   void TurnDirty();
+  void CheckHangUps();
   void ResumeBlocked();
   void WatchPause();
   void Tick();
@@ -209,6 +219,8 @@ class IoThread {
   std::unordered_map<uint64_t, std::shared_ptr<Connection>> connections_;
   std::vector<std::shared_ptr<Connection>> dirty_;
   std::vector<std::weak_ptr<Connection>> blocked_;
+  HangUps hang_ups_;
+  std::set<uint64_t> hung_up_;  // the ids of those in connections_
   bool turn_posted_ = false;
   int holds_ = 0;
   bool keeps_clients_ = false;

@@ -47,6 +47,13 @@ class TinyShard final : public shardpb::Admin::Service {
     while (!data_.contains(key)) changed_.Wait(mu_);
   }
 
+  // While `hold` is set, writes are executed, but their replies wait.
+  void HoldWriteReplies(bool hold) {
+    MutexLock lock(mu_);
+    holds_write_replies_ = hold;
+    for (Task& send : std::exchange(held_replies_, {})) send();
+  }
+
   // With `anew`, the user was deleted and created again.
   void SetUser(const std::string& name, const std::string& rules, bool anew = false) {
     MutexLock lock(mu_);
@@ -122,6 +129,13 @@ class TinyShard final : public shardpb::Admin::Service {
       } else if (request.kind_case() == shardpb::CommandsRequest::kWriteBatch) {
         if (request.write_batch().find("stall") != std::string::npos) return absl::OkStatus();
         reply.set_write_reply(shard_.Execute(request.write_batch(), 0));
+        MutexLock lock(shard_.mu_);
+        if (shard_.holds_write_replies_) {
+          shard_.held_replies_.emplace_back([to = std::weak_ptr(connection_), reply] {
+            if (const auto connection = to.lock()) connection->Send(net::ToFrame(reply));
+          });
+          return absl::OkStatus();
+        }
       } else {
         return absl::OkStatus();
       }
@@ -200,6 +214,8 @@ class TinyShard final : public shardpb::Admin::Service {
   std::map<std::string, catalog::User> users_ ABSL_GUARDED_BY(mu_);
   uint64_t catalog_version_ ABSL_GUARDED_BY(mu_) = 1;
   uint64_t abandoned_at_ ABSL_GUARDED_BY(mu_) = 0;
+  bool holds_write_replies_ ABSL_GUARDED_BY(mu_) = false;
+  std::vector<Task> held_replies_ ABSL_GUARDED_BY(mu_);
   std::atomic<uint64_t> sessions_ = 0;
   SystemClock clock_;
   obs::Registry metrics_;
@@ -213,10 +229,10 @@ class AdjustableClock final : public Clock {
  public:
   Duration Monotonic() const override {
     Duration stopped_at = stopped_at_.load();
-    return stopped_at == Duration::zero() ? clock_.Monotonic() + ahead_.load() : stopped_at;
+    return (stopped_at == Duration::zero() ? clock_.Monotonic() : stopped_at) + ahead_.load();
   }
   int64_t WallMillis() const override { return clock_.WallMillis(); }
-  void Stop() { stopped_at_.store(Monotonic()); }
+  void Stop() { stopped_at_.store(clock_.Monotonic()); }
   void Jump(Duration by) { ahead_.store(ahead_.load() + by); }
 
  private:

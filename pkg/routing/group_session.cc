@@ -61,12 +61,18 @@ size_t GroupSession::WindowOf(const ShardOp& op) const {
   return static_cast<size_t>(op.walks() ? wire::ReadLane::kWalks : lane);
 }
 
+// An op that has come back takes no room. Otherwise deferred scripts would keep other clients out
+// of the queue, where TakeTurns lets those clients go first.
 void GroupSession::Enqueue(OpPtr op) {
+  const size_t by_args = op->args.size() * limits_.max_batch_bytes / kMaxBatchArgs;
+  const bool is_new = op->sent == Clock::Duration::zero();
+  op->room = is_new ? std::max({op->bytes(), by_args, least_room_}) : 0;
   if (op->place == Place::kReading) {
     level_wanted_ |= !level_known_ && LaterCommand(*op) != nullptr;
     ReadWindow& window = reads_[WindowOf(*op)];
     window.Add(std::move(op));
   } else {
+    if (!writes_wait_since_) writes_wait_since_ = clock_.Monotonic();
     writes_.PushBack(std::move(op));
   }
   listener_.WantFlush();

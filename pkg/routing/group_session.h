@@ -56,6 +56,17 @@ class GroupSession final : private ShardLinkHandler {
   // Frees ops that became unwanted while they waited: all when all are.
   void DropUnwanted();
 
+  // The sums of ShardOp::room of the ops that wait for a batch. Walks and repeated reads have their
+  // own batches, and do not count.
+  size_t write_load() const { return writes_.load(); }
+  size_t read_load() const { return reads_.front().load(); }
+  size_t largest_load() const { return std::max(write_load(), read_load()); }
+
+  // How long writes have waited while the group executed none.
+  Clock::Duration write_stall() const {
+    return writes_wait_since_ ? clock_.Monotonic() - *writes_wait_since_ : Clock::Duration();
+  }
+
   // The read batch that Enqueue would add `op` to.
   uint64_t forming_read_batch(const ShardOp& op) const { return reads_[WindowOf(op)].forming(); }
   // Forms no more batches until all are answered, then calls OnReadyToResume.
@@ -79,6 +90,8 @@ class GroupSession final : private ShardLinkHandler {
 
  private:
   enum Direction { kReads, kWrites };
+  // With one op more: what a batch costs the group goes by its keys, too.
+  static constexpr size_t kMaxBatchArgs = 4096;
 
   // --- What the link to the leader tells.
   void OnApplyLevel(uint32_t level) override;
@@ -157,6 +170,7 @@ class GroupSession final : private ShardLinkHandler {
 
   const uint64_t gid_;
   const GroupLimits limits_;
+  const size_t least_room_ = limits_.max_batch_bytes / limits_.max_batch_ops;  // of an op
   Executor& executor_;
   const Clock& clock_;
   Random random_;
@@ -167,6 +181,7 @@ class GroupSession final : private ShardLinkHandler {
 
   OpQueue writes_;
   WriteWindow window_;
+  std::optional<Clock::Duration> writes_wait_since_;
   std::bitset<shard::kSlots> refused_;     // slots that this session has to resume
   std::optional<std::string> copied_key_;  // of the op that got `held`, until the session resumes
   std::array<ReadWindow, wire::kReadLanes> reads_;  // by lane

@@ -101,6 +101,8 @@ void GroupSession::OnExecuted(uint64_t seq, const std::vector<wire::Result>& res
   const bool early = seq != window_.ack_below();  // an earlier batch has to be sent again
   const std::vector<shard::Slot> lifts = std::move(window_.Find(seq)->lifts);
   std::vector<OpPtr> ops = window_.Take(seq);
+  writes_wait_since_.reset();
+  if (!window_.empty() || !writes_.empty()) writes_wait_since_ = clock_.Monotonic();
   if (results.size() != lifts.size() + ops.size()) {
     for (OpPtr& op : ops) listener_.OnOutcomeUnknown(std::move(op));
     return;

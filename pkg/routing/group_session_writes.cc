@@ -7,12 +7,6 @@
 #include "pkg/routing/router_errors.h"
 
 namespace kdb::routing {
-namespace {
-
-// With one op more: what a batch costs the group goes by its keys, too.
-constexpr size_t kMaxBatchArgs = 4096;
-
-}  // namespace
 
 void GroupSession::SendWrites() {
   if (window_.session() == 0) {

@@ -37,6 +37,24 @@ GroupView Groups::ViewOf(uint64_t gid) const {
   return group == groups_.end() ? GroupView() : group->second.session->View();
 }
 
+Groups::Load Groups::LoadOf(uint64_t gid) const {
+  const auto group = groups_.find(gid);
+  if (group == groups_.end()) return {};
+  const GroupSession& session = *group->second.session;
+  return {group->second.ops, session.write_load(), session.read_load()};
+}
+
+size_t Groups::LargestLoad() const {
+  size_t load = 0;
+  for (const auto& [gid, group] : groups_) load = std::max(load, group.session->largest_load());
+  return load;
+}
+
+Clock::Duration Groups::WriteStallOf(uint64_t gid) const {
+  const auto group = groups_.find(gid);
+  return group == groups_.end() ? Clock::Duration() : group->second.session->write_stall();
+}
+
 bool Groups::IsRetired(uint64_t gid) const {
   const shard::SlotTable* table = routes_.table();
   return table != nullptr && std::ranges::binary_search(table->catalog().retired(), gid);

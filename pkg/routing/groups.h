@@ -17,6 +17,11 @@ namespace kdb::routing {
 class Groups {
  public:
   using NewSession = absl::AnyInvocable<std::unique_ptr<GroupSession>(uint64_t gid)>;
+  struct Load {
+    size_t ops = 0;     // that are counted
+    size_t writes = 0;  // these two are as in GroupSession
+    size_t reads = 0;
+  };
 
   // The references outlive it.
   Groups(SlotRoutes& routes, Wakeups& wakeups, NewSession new_session)
@@ -24,6 +29,9 @@ class Groups {
 
   GroupSession& SessionOf(uint64_t gid) { return *Of(gid).session; }
   GroupView ViewOf(uint64_t gid) const;
+  Load LoadOf(uint64_t gid) const;
+  size_t LargestLoad() const;
+  Clock::Duration WriteStallOf(uint64_t gid) const;
   // Call it before an op goes to a group that may have no slots, or may have left.
   void Visit(uint64_t gid);
 

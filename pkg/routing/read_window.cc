@@ -27,6 +27,8 @@ bool ReadWindow::TakesMore() const {
 void ReadWindow::Add(OpPtr op) {
   if (!TakesMore()) waiting_.emplace_back().id = std::exchange(next_id_, next_id_ + kIdStep);
   waiting_.back().bytes += op->bytes();
+  waiting_.back().load += op->room;
+  load_ += op->room;
   waiting_.back().ops.push_back(std::move(op));
 }
 
@@ -37,6 +39,7 @@ size_t ReadWindow::waiting() const {
 
 ReadBatch* ReadWindow::Next() {
   if (waiting_.empty()) return nullptr;
+  load_ -= waiting_.front().load;
   in_flight_.push_back(std::move(waiting_.front()));
   waiting_.pop_front();
   return &in_flight_.back();
@@ -51,6 +54,7 @@ std::vector<OpPtr> ReadWindow::TakeUnwanted() {
       break;
     }
     std::move(ops.begin(), ops.end(), std::back_inserter(taken));
+    load_ -= waiting_.front().load;
     waiting_.pop_front();
   }
   return taken;
@@ -64,6 +68,7 @@ std::vector<OpPtr> ReadWindow::TakeAll() {
     }
     batches->clear();
   }
+  load_ = 0;
   return taken;
 }
 

@@ -15,6 +15,7 @@ struct ReadBatch {
   uint64_t id = 0;
   std::vector<OpPtr> ops;
   size_t bytes = 0;
+  size_t load = 0;  // the sum of its ops' `room`
   bool outstanding = false;
   int breaks = 0;  // connections that broke while a member had it
 };
@@ -34,6 +35,8 @@ class ReadWindow {
   bool empty() const { return in_flight_.empty() && waiting_.empty(); }
   // Ops that Next would move, or a whole batch's worth.
   size_t waiting() const;
+  // Of the batches that wait.
+  size_t load() const { return load_; }
   std::deque<ReadBatch>& in_flight() { return in_flight_; }
   // Moves the next batch to in_flight(); nullptr when there is none.
   ReadBatch* Next();
@@ -55,6 +58,7 @@ class ReadWindow {
   const size_t max_ops_;
   const size_t max_bytes_;
   uint64_t next_id_;
+  size_t load_ = 0;
   std::deque<ReadBatch> waiting_;
   std::deque<ReadBatch> in_flight_;
 };

@@ -72,7 +72,8 @@ Router::Router(const RouterOptions& options, ShardLinkFactory& links, Executor& 
             [this](ShardOp& op) { Expire(op); }),
       refusals_({clock, wakeups_, routes_, groups_, places_, live_}),
       validated_(live_, places_, wakeups_, options_.reply_room,
-                 [this](OpPtr op) { Route(std::move(op)); }) {
+                 [this](OpPtr op) { Route(std::move(op)); }),
+      lines_({options_, clock, metrics_, wakeups_, routes_, groups_, live_}) {
   live_.SetClaimsEnded([this](const ShardOp& read) {
     if (cross_group_ != nullptr) cross_group_->EndClaims(read);
   });
@@ -154,6 +155,7 @@ void Router::Dispatch(OpPtr op, uint64_t gid) {
   if (op == nullptr) return;
   const ShardOp& queued = *op;
   session.Enqueue(std::move(op));
+  lines_.NoteLoad(session.largest_load());
   if (is_new_push && queued.place == Place::kLogged && options_.on_push) options_.on_push(queued);
 }
 
@@ -225,6 +227,7 @@ void Router::Flush() {
   if (wakeups_.TakeUnpark()) Unpark();
   while (OpPtr op = places_.TakeWoken()) Route(std::move(op));
   groups_.Flush();
+  lines_.Serve();
 }
 
 void Router::OnReadyToResume(uint64_t gid) {

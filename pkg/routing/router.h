@@ -27,6 +27,7 @@
 #include "pkg/routing/client_handle.h"
 #include "pkg/routing/cross_group.h"
 #include "pkg/routing/groups.h"
+#include "pkg/routing/line/lines.h"
 #include "pkg/routing/ops/live_ops.h"
 #include "pkg/routing/ops/op_places.h"
 #include "pkg/routing/ops/op_slots.h"
@@ -110,10 +111,8 @@ class Router final : private SessionListener {
 
   // --- Load.
 
-  // Too much is queued: stop reading sockets until false; `resume` of SetResume is called when that
-  // happens, and must not call the router.
-  bool backlogged() const { return live_.backlogged(); }
-  void SetResume(absl::AnyInvocable<void()> resume) { live_.SetResume(std::move(resume)); }
+  // A client's command asks these before it is submitted. The proxy's own commands do not.
+  Lines& lines() { return lines_; }
   // The shard groups that have answered a command since the last call.
   std::vector<uint64_t> TakeAnswered() { return std::exchange(answered_, {}); }
   // The commands with keys in several slots since the last call.
@@ -194,6 +193,7 @@ class Router final : private SessionListener {
   LiveOps live_;
   Refusals refusals_;
   ValidatedReads validated_;
+  Lines lines_;
 };
 
 }  // namespace kdb::routing

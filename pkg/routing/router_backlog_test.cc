@@ -15,7 +15,6 @@ class RouterBacklog : public RouterFixture {
     options.max_queued_bytes = 20'000;
     options.max_batch_ops = kBatchOps;
     Make(options, links_);
-    router_->SetResume([this] { ++resumed_; });
   }
   // From several clients, some each millisecond, until too much is queued.
   void FillUp(const std::string& command) {
@@ -23,20 +22,19 @@ class RouterBacklog : public RouterFixture {
       Send(command, clients_[i % 8]);
       if (i % 20 == 0) Settle();
     }
-    EXPECT_TRUE(router_->backlogged());
+    EXPECT_FALSE(router_->lines().admits_all());
   }
   // Past the deadlines of all; how many ops are still held.
   size_t HeldAfterDeadline() {
     RunFor(10'001 * kMs);
-    EXPECT_FALSE(router_->backlogged());
-    EXPECT_EQ(resumed_, 1);
+    router_->lines().Serve();
+    EXPECT_TRUE(router_->lines().admits_all());
     EXPECT_GE(TakeReplies().size(), kCommands);
     RunFor(250 * kMs);
     return static_cast<size_t>(RouterMetrics(metrics_).queued_ops.Value());
   }
 
   ClientHandle clients_[8];
-  int resumed_ = 0;
 };
 
 TEST_F(RouterBacklog, WritesBehindADoubtfulBatchAreLetGoAtTheirDeadline) {

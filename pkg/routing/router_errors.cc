@@ -56,6 +56,8 @@ std::string What(Awaited awaited, std::string_view where) {
                          where);
     case Awaited::kRoom:
       return fmt::format("no room for the reply from {} (setting max-output-total)", where);
+    case Awaited::kMemory:
+      return "no room for the command in the proxy (setting max-queued)";
     case Awaited::kTurn:
       return fmt::format(
           "the command for {} had to wait for earlier commands on this connection, which were not "

@@ -64,6 +64,11 @@ inline constexpr char kLargeWriteText[] =
     "UNKNOWN the command was executed, but its reply is too large (setting max-output)";
 inline constexpr char kLostReadText[] =
     "TIMEOUT a shard group did not answer a read across groups; nothing was executed";
+inline constexpr char kHungUpText[] =
+    "TIMEOUT the connection was closed while the command waited for its turn; nothing was executed";
+inline constexpr char kStalledText[] =
+    "TIMEOUT the shard group executes no writes, and other clients need this command's memory "
+    "(setting max-input-total); nothing was executed";
 inline constexpr char kMalformedReply[] =
     "-ERR the shard group does not understand this proxy's request\r\n";
 inline constexpr char kRefusedReply[] = "-ERR a shard group refused a command without slots\r\n";

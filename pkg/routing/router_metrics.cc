@@ -51,6 +51,11 @@ RouterMetrics::RouterMetrics(obs::Registry& registry)
       cross_slot_split(registry.AddCounter(kCrossSlot, kCrossSlotHelp, {{"kind", "split"}})),
       tries_answered(registry.AddCounter(kTries, kTriesHelp, {{"outcome", "answered"}})),
       tries_logged(registry.AddCounter(kTries, kTriesHelp, {{"outcome", "logged"}})),
+      dropped_commands(registry.AddCounter(
+          "kdb_proxy_dropped_commands_total",
+          "Waiting commands of closed connections that never started, one for each connection")),
+      clients_in_line(registry.AddGauge("kdb_proxy_clients_in_line",
+                                        "Connections and KV API calls that wait for their turn")),
       queued_ops(registry.AddGauge("kdb_proxy_queued_ops", "Operations that wait for an answer")),
       queued_bytes(registry.AddGauge("kdb_proxy_queued_bytes",
                                      "Memory used by operations that wait for an answer")),

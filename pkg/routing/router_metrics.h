@@ -26,6 +26,8 @@ struct RouterMetrics {
   obs::Counter& cross_slot_split;
   obs::Counter& tries_answered;
   obs::Counter& tries_logged;
+  obs::Counter& dropped_commands;
+  obs::Gauge& clients_in_line;
   obs::Gauge& queued_ops;
   obs::Gauge& queued_bytes;
   obs::Gauge& parked_ops;

@@ -16,7 +16,7 @@ struct RouterOptions {
   size_t max_batch_ops = 512;
   size_t max_batch_bytes = 256 << 10;   // or one op
   int max_batches_in_flight = 2;        // per session; at most kv::kRepliesAlwaysKept
-  size_t max_queued_bytes = 64 << 20;   // over it the connections stop reading (see backlogged())
+  size_t max_queued_bytes = 64 << 20;   // of all ops; above half of it, pipelines wait
   size_t max_key_bytes = 1 << 20;       // of a key that a command may create
   size_t max_reply_bytes = SIZE_MAX;    // of one command, from all groups together
   ScriptTexts* script_texts = nullptr;  // of the process; outlives the router. Null: none are kept

@@ -428,14 +428,11 @@ TEST_F(RouterSession, BacklogStopsAndResumes) {
   options.max_queued_bytes = 4000;
   Make(options, links_);
   ScriptedLink& link = Ready();
-  int resumed = 0;
-  router_->SetResume([&resumed] { ++resumed; });
   for (int i = 0; i < 20; ++i) Send("set k v");
-  EXPECT_TRUE(router_->backlogged());
+  EXPECT_FALSE(router_->lines().admits_all());
   Settle();
   link.Executed(0);
-  EXPECT_FALSE(router_->backlogged());
-  EXPECT_EQ(resumed, 1);
+  EXPECT_TRUE(router_->lines().admits_all());
 }
 
 TEST_F(RouterSession, ManyEmptyArgumentsDoNotMakeALargeBatch) {

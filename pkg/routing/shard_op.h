@@ -106,6 +106,7 @@ enum class Awaited : uint8_t {
   kLoan,         // the return of its slot
   kEntry,        // room in a log entry
   kRoom,         // for its reply in the proxy
+  kMemory,       // for itself in the proxy
   kRoundLeader,  // of a group of its round
   kRoundSlots,   // that its round has found lent or frozen
   kRounds,       // of other ops
@@ -191,6 +192,7 @@ struct ShardOp : Ticket {
   uint8_t failed_validations = 0;
   // This group refused it, and gets it again only after a pause. 0: it does not rest.
   uint64_t refused_by = 0;
+  size_t room = 0;         // its share of its queue; a full batch has max_batch_bytes
   uint64_t script_id = 0;  // from ScriptIdOf
   size_t accounted = 0;    // cost() when it came
   Clock::Duration submitted{};

@@ -46,42 +46,90 @@ constexpr std::string_view kCallersErrors[] = {
 
 // A request under way: a client of its own to the router, as calls are not ordered. The router
 // calls back no more once `order_` is gone.
-class RoutedCall : public http2::PendingCall {
- protected:
-  explicit RoutedCall(http2::Call& call)
-      : call_(call), order_(call.deadline().value_or(routing::ClientHandle::kNoDeadline)) {}
+class RoutedCall : public http2::PendingCall, private routing::LineClient {
+ public:
+  // Submits the command now, or in its turn.
+  absl::Status Start(const std::vector<std::string_view>& args) {
+    if (TryToSubmit(args)) return absl::OkStatus();
+    waiting_.Assign(args);
+    if (waiting_.bytes() > kLargeRequestBytes) return absl::OkStatus();  // its room counts it
+    // HTTP/2 has already read the request, so only a refusal can bound the memory.
+    if (thread_.input().full()) {
+      return absl::UnavailableError("the proxy is overloaded; nothing was executed");
+    }
+    charge_ = {thread_.input(), waiting_.bytes() + kBytesPerWaitingCall};
+    return absl::OkStatus();
+  }
 
+ protected:
+  RoutedCall(IoThread& thread, http2::Call& call, const redis::Command& command)
+      : thread_(thread),
+        call_(call),
+        command_(command),
+        order_(call.deadline().value_or(routing::ClientHandle::kNoDeadline)) {}
+
+  void Fail(std::string_view reply) {
+    const absl::Status status = StatusOfError(reply);
+    const bool timed_out = absl::IsDeadlineExceeded(status) || absl::IsUnknown(status);
+    if (timed_out && thread_.cut_off()) call_.EndConnection();
+    call_.Finish(status, "");
+  }
+
+  IoThread& thread_;
   http2::Call& call_;
+  const redis::Command& command_;
   routing::ClientHandle order_;
+
+ private:
+  static constexpr size_t kBytesPerWaitingCall = 1024;  // this object and its stream
+
+  virtual void Submit(const std::vector<std::string_view>& args) = 0;
+
+  bool TryToSubmit(const std::vector<std::string_view>& args) {
+    routing::NextCommand next{.command = &command_, .args = args};
+    for (const std::string_view arg : args) next.bytes += arg.size();
+    if (!thread_.router().lines().Admit(*this, next)) return false;
+    Submit(args);
+    return true;
+  }
+
+  void OnTurn() override {
+    std::vector<std::string_view> args;
+    waiting_.Views(&args);
+    if (!TryToSubmit(args)) return;
+    waiting_.Clear();
+    charge_ = {};
+  }
+
+  routing::OwnedArgs waiting_;  // while the call is in line
+  net::Intake::Charge charge_;
 };
 
 class CommandCall : public RoutedCall {
  public:
   CommandCall(IoThread& thread, http2::Call& call, const redis::Command& command)
-      : RoutedCall(call), thread_(thread), command_(command) {}
+      : RoutedCall(thread, call, command), began_(thread.clock().Monotonic()) {}
 
-  void Submit(const std::vector<std::string_view>& args) {
-    began_ = thread_.clock().Monotonic();
+ private:
+  void Submit(const std::vector<std::string_view>& args) override {
     thread_.router().Submit(command_, args, resp::Version::kResp2, order_,
                             [this](const std::string& reply) { OnReply(reply); });
   }
+  void OnRefused(routing::Reply reply) override { OnReply(reply.bytes); }
 
- private:
   // The response to a reply that is no error.
   virtual absl::StatusOr<std::string> Encode(std::string_view reply) const = 0;
 
   void OnReply(std::string_view reply) {
     CommandStats& stats = thread_.stats();
     stats.Note(stats.IndexOf(&command_), began_, thread_.clock().Monotonic(), reply);
-    if (reply.starts_with('-')) return call_.Finish(StatusOfError(reply), "");
+    if (reply.starts_with('-')) return Fail(reply);
     absl::StatusOr<std::string> response = Encode(reply);
     if (!response.ok()) return call_.Finish(response.status(), "");
     call_.Finish(absl::OkStatus(), *std::move(response));
   }
 
-  IoThread& thread_;
-  const redis::Command& command_;
-  Clock::Duration began_{};
+  const Clock::Duration began_;
 };
 
 class PutCall final : public CommandCall {
@@ -126,19 +174,21 @@ class DeleteCall final : public CommandCall {
 // A page under way.
 class ScanCall final : public RoutedCall {
  public:
-  ScanCall(http2::Call& call, KvScan scan) : RoutedCall(call), scan_(std::move(scan)) {}
+  ScanCall(IoThread& thread, http2::Call& call, KvScan scan)
+      : RoutedCall(thread, call, redis::kKdbScan), scan_(std::move(scan)) {}
 
-  void Submit(routing::Router& router) {
-    std::string scratch;
-    router.SubmitToAll(redis::kKdbScan, ScanArgs(scan_, &scratch), resp::Version::kResp2, &order_,
-                       [this](const std::vector<std::string>& replies) { OnReplies(replies); });
-  }
+  const KvScan& scan() const { return scan_; }
 
  private:
+  void Submit(const std::vector<std::string_view>& args) override {
+    thread_.router().SubmitToAll(
+        command_, args, resp::Version::kResp2, &order_,
+        [this](const std::vector<std::string>& replies) { OnReplies(replies); });
+  }
+  void OnRefused(routing::Reply reply) override { Fail(reply.bytes); }
+
   void OnReplies(const std::vector<std::string>& replies) {
-    if (replies.size() == 1 && replies[0].starts_with('-')) {
-      return call_.Finish(StatusOfError(replies[0]), "");
-    }
+    if (replies.size() == 1 && replies[0].starts_with('-')) return Fail(replies[0]);
     kv::v1::ScanResponse response;
     absl::Status status = MergePage(scan_, replies, &response);
     call_.Finish(status, status.ok() ? response.SerializeAsString() : "");
@@ -175,7 +225,7 @@ PendingOrError Run(const Admitted& in, const std::vector<std::string_view>& args
   const redis::Command& command = *redis::FindCommand(args[0]);
   KDB_RETURN_IF_ERROR(in.caller.Authorize(command, args));
   auto running = std::make_unique<RunningCall>(in.thread, in.call, command);
-  running->Submit(args);
+  KDB_RETURN_IF_ERROR(running->Start(args));
   return running;
 }
 
@@ -209,8 +259,9 @@ PendingOrError Scan(const Admitted& in) {
   KDB_ASSIGN_OR_RETURN(auto request, Parse<kv::v1::ScanRequest>(in.request));
   KDB_ASSIGN_OR_RETURN(KvScan scan, ParseScan(request));
   KDB_RETURN_IF_ERROR(in.caller.AuthorizeScan(CommonPrefix(scan)));
-  auto running = std::make_unique<ScanCall>(in.call, std::move(scan));
-  running->Submit(in.thread.router());
+  auto running = std::make_unique<ScanCall>(in.thread, in.call, std::move(scan));
+  std::string scratch;
+  KDB_RETURN_IF_ERROR(running->Start(ScanArgs(running->scan(), &scratch)));
   return running;
 }
 
@@ -310,9 +361,6 @@ std::unique_ptr<http2::PendingCall> KvApiService::Begin(http2::Call& call,
                                                         std::string_view request) {
   auto start = [&]() -> PendingOrError {
     KDB_RETURN_IF_ERROR(caller_.Authenticate(call.metadata()));
-    if (thread_.router().backlogged()) {
-      return absl::UnavailableError("the proxy is overloaded; nothing was executed");
-    }
     return FindMethod(call.path())->start({thread_, max_value_bytes_, caller_, call, request});
   };
   PendingOrError pending = start();

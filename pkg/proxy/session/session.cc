@@ -30,6 +30,15 @@ bool RunsAlone(const redis::Command& command) {
   return UsesCounts(command) || command.is(redis::kChangesUsers) || command.name == "config|set";
 }
 
+bool RunsInProxy(const redis::Command& command) {
+  return command.route == redis::Route::kProxy || command.route == redis::Route::kCatalog ||
+         (command.flags & redis::kPubSub) != 0;
+}
+
+bool IsTimeoutOrUnknown(std::string_view reply) {
+  return reply.starts_with("-TIMEOUT ") || reply.starts_with("-UNKNOWN ");
+}
+
 std::string ErrorReply(std::string_view text) {
   std::string out;
   resp::ReplyWriter(resp::Version::kResp2, out).Error(text);
@@ -38,10 +47,13 @@ std::string ErrorReply(std::string_view text) {
 
 }  // namespace
 
-void Session::Run(const resp::Args& args, size_t bytes, Clock::Duration read_at) {
+bool Session::Run(const resp::Args& args, size_t bytes, Clock::Duration read_at) {
   request_bytes_ = bytes;
   read_at_ = read_at;
   Start(args);
+  if (!connection_.in_line()) return true;
+  request_bytes_ = 0;
+  return false;
 }
 
 void Session::RefuseRequest(std::string_view error, Clock::Duration read_at) {
@@ -110,6 +122,11 @@ void Session::Start(const resp::Args& args) {
     held_ = true;
     return waiting_.assign(args.begin(), args.end());
   }
+  if (thread_.router().lines().admits_all() && !connection_.hung_up()) {
+    connection_.NoteStarted(request_bytes_);
+  } else if (!TakeTurn(*command, args)) {
+    return;
+  }
   Announce(*command, args);
   if (Transaction::Handles(*command)) {
     RunTransaction(*command, args);
@@ -118,10 +135,34 @@ void Session::Start(const resp::Args& args) {
   }
   if (NeedsWaiters(*command, args)) return Block(*command, args);
   if (command->is(redis::kChangesFunctions)) return ChangeFunctions(*command, args);
-  const bool local = command->route == redis::Route::kProxy ||
-                     command->route == redis::Route::kCatalog ||
-                     (command->flags & redis::kPubSub) != 0;
-  local ? RunLocal(*command, args) : RunRouted(*command, args);
+  RunsInProxy(*command) ? RunLocal(*command, args) : RunRouted(*command, args);
+}
+
+bool Session::TakeTurn(const redis::Command& command, ArgSpan args) {
+  routing::NextCommand next{&command, args, info_.database, {}, request_bytes_, !replies_.empty()};
+  if (Transaction::Handles(command)) {
+    if (!transaction_.NeedsShards(command, next)) return true;
+  } else if (RunsInProxy(command)) {
+    return true;
+  } else if (NeedsWaiters(command, args)) {
+    // A pop joins no line, because it has its own timeout. It takes nothing for a client that left.
+    if (connection_.hung_up()) connection_.End(CloseReason::kClient);
+    return !connection_.hung_up();
+  } else if (connection_.unreachable() && (command.flags & redis::kReadonly) != 0 &&
+             refusal_.empty()) {
+    request_bytes_ = 0;
+    return false;  // nobody would get the reply of this read
+  }
+  if (refusal_.empty()) {
+    if (thread_.router().lines().Admit(connection_, next)) return true;
+    thread_.WatchForHangUp(connection_);
+    return false;
+  }
+  if (transaction_.open()) transaction_ = {};
+  queued_counts_ = false;
+  Refuse(&command, std::exchange(refusal_, {}));
+  if (connection_.hung_up()) connection_.End(CloseReason::kClient);
+  return false;
 }
 
 void Session::Announce(const redis::Command& command, ArgSpan args) {
@@ -138,11 +179,11 @@ bool Session::MustWait(const redis::Command& command, ArgSpan args) const {
   if (NeedsWaiters(command, args)) return !replies_.empty();           // they use another router
   if (command.is(redis::kChangesFunctions)) return !replies_.empty();  // FCALLs may be at any group
   if (command.route == redis::Route::kProxy && UsesCounts(command)) return !replies_.empty();
-  if (queued_counts_ && command.name == "exec") return !replies_.empty();
+  if (queued_counts_ && Transaction::IsExec(command)) return !replies_.empty();
   // A message from a script or a transaction must not overtake an earlier one.
   if (subscriber_ == nullptr || !subscriber_->publishing()) return false;
   if (thread_.router().options().strict_order) return (command.flags & redis::kPubSub) == 0;
-  return redis::RunsScript(command) || command.name == "exec";
+  return redis::RunsScript(command) || Transaction::IsExec(command);
 }
 
 bool Session::RunWaiting() {
@@ -155,13 +196,16 @@ bool Session::RunWaiting() {
     read_at_ = thread_.clock().Monotonic();  // a pause does not count as latency
   }
   held_ = false;
-  const std::vector<std::string> args = std::exchange(waiting_, {});
+  std::vector<std::string> args = std::exchange(waiting_, {});
   Start(resp::Args(args.begin(), args.end()));
-  return true;
+  if (!connection_.in_line()) return true;
+  held_ = true;
+  waiting_ = std::move(args);
+  return false;
 }
 
 void Session::Reject(const redis::Command* command, std::string_view error) {
-  if (command == nullptr || command->name != "exec") {
+  if (command == nullptr || !Transaction::IsExec(*command)) {
     transaction_.Fail();
     return Refuse(command, error);
   }
@@ -294,6 +338,10 @@ void Session::Complete(uint64_t number, std::string reply) {
   const Clock::Duration now = thread_.clock().Monotonic();
   thread_.stats().Note(slot.command, slot.began, now, reply);
   NoteDuration(slot, now);
+  if (thread_.cut_off() && IsTimeoutOrUnknown(reply) && !connection_.ended()) {
+    waiting_.clear();
+    connection_.End(CloseReason::kCutOff);  // the client reconnects to a proxy that is ready
+  }
   if (key_probe_.waits()) {
     key_probe_.OnReply(number, reply.size(), slot.began, now, thread_.context().info.key_profile);
   }

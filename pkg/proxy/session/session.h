@@ -42,8 +42,12 @@ class Session {
         tracking_(thread, info_, order_,
                   [this](std::string_view keys) { PushInvalidation(keys); }) {}
 
-  // Starts the command of a request of `bytes`, which was read at `read_at`.
-  void Run(const resp::Args& args, size_t bytes, Clock::Duration read_at);
+  // Starts the command of a request of `bytes`, which was read at `read_at`. False: the connection
+  // is in line, and offers the request again in its turn.
+  [[nodiscard]] bool Run(const resp::Args& args, size_t bytes, Clock::Duration read_at);
+  // The next command for a shard gets this error instead of starting. The caller keeps the text,
+  // until it passes an empty one.
+  void RefuseNext(std::string_view error) { refusal_ = error; }
   // Answers a request that could not be taken apart.
   void RefuseRequest(std::string_view error, Clock::Duration read_at);
   // Starts the command that waited for earlier replies, if they have come. Returns whether it did.
@@ -92,6 +96,8 @@ class Session {
   using Finish = std::function<void(std::string reply)>;
 
   void Start(const resp::Args& args);
+  // Returns false if the connection has joined a line, or the command was refused or dropped.
+  bool TakeTurn(const redis::Command& command, ArgSpan args);
   // Tells the slow log, monitors, hot keys and the client's cache of a command that starts now.
   void Announce(const redis::Command& command, ArgSpan args);
   // Whether the command has to wait for replies to earlier ones before it starts.
@@ -194,6 +200,7 @@ class Session {
   const redis::Command* paused_ = nullptr;               // the command in waiting_, during a pause
   std::shared_ptr<const blocking::Request> blocked_in_;  // shared with the waiters
   std::string blocked_denial_;                           // its reply, if it was ended for that
+  std::string_view refusal_;                             // see RefuseNext
   bool awaits_users_ = false;                            // the command in waiting_ does
   bool cut_off_ = false;
   bool held_ = false;

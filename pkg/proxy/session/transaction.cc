@@ -6,6 +6,7 @@
 
 #include "pkg/base/free_memory.h"
 #include "pkg/redis/databases.h"
+#include "pkg/redis/table/internal_commands.h"
 #include "pkg/resp/reply_reader.h"
 #include "pkg/shard/database.h"
 
@@ -20,6 +21,20 @@ constexpr size_t kBytesPerWatchedKey = 48;  // beside its name
 bool Transaction::Queues(const redis::Command& command) {
   if (Handles(command)) return command.name == "unwatch";
   return command.name != "quit" && command.name != "reset";
+}
+
+bool Transaction::IsExec(const redis::Command& command) { return command.name == "exec"; }
+
+bool Transaction::NeedsShards(const redis::Command& command, routing::NextCommand& next) const {
+  // Of these commands, only WATCH has keys.
+  if (command.first_key != 0) {
+    next.command = &redis::kKdbWatch;
+    return !open_;
+  }
+  next.command = nullptr;
+  next.transaction = commands_;
+  next.bytes = bytes_;
+  return open_ && !failed_ && IsExec(command);
 }
 
 std::string_view Transaction::Run(const redis::Command& command) {

@@ -30,6 +30,7 @@ class Transaction {
   static bool Handles(const redis::Command& command) {
     return command.is(redis::kControlsTransaction);
   }
+  static bool IsExec(const redis::Command& command);
   // Whether the command waits for EXEC while a transaction is open.
   static bool Queues(const redis::Command& command);
 
@@ -45,6 +46,8 @@ class Transaction {
   // Counts its commands and watched keys.
   size_t bytes() const { return bytes_; }
 
+  // Whether a command that it Handles goes to shard groups now. If so, `next` says what it sends.
+  bool NeedsShards(const redis::Command& command, routing::NextCommand& next) const;
   // The encoded reply to MULTI, DISCARD or UNWATCH.
   std::string_view Run(const redis::Command& command);
   // The encoded reply: QUEUED, or an error.

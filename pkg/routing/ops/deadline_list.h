@@ -13,6 +13,14 @@ class DeadlineList {
 
   // No other op is due later.
   void Append(ShardOp& op) { InsertBefore(op, nullptr); }
+  // The search starts at the op that was inserted last, because a line serves its clients in order.
+  void Insert(ShardOp& op) {
+    ShardOp* after = inserted_ == nullptr ? oldest_ : inserted_;
+    while (after != oldest_ && after->deadline > op.deadline) after = after->older;
+    while (after != nullptr && after->deadline <= op.deadline) after = after->newer;
+    InsertBefore(op, after);
+    inserted_ = &op;
+  }
   // `after` has the same deadline.
   void InsertBefore(ShardOp& op, ShardOp* after) {
     ShardOp* before = after == nullptr ? newest_ : after->older;
@@ -22,6 +30,7 @@ class DeadlineList {
     (after == nullptr ? newest_ : after->older) = &op;
   }
   void Remove(ShardOp& op) {
+    if (inserted_ == &op) inserted_ = op.older;
     (op.older == nullptr ? oldest_ : op.older->newer) = op.newer;
     (op.newer == nullptr ? newest_ : op.newer->older) = op.older;
     op.older = op.newer = nullptr;
@@ -30,6 +39,7 @@ class DeadlineList {
  private:
   ShardOp* oldest_ = nullptr;
   ShardOp* newest_ = nullptr;
+  ShardOp* inserted_ = nullptr;
 };
 
 }  // namespace kdb::routing

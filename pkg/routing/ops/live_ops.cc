@@ -9,6 +9,8 @@ namespace kdb::routing {
 namespace {
 
 constexpr auto kPublishInterval = std::chrono::milliseconds(250);
+// A wait below this fraction of the deadline is not worth a search in the list of deadlines.
+constexpr int kNegligibleWaitDivisor = 100;
 
 }  // namespace
 
@@ -21,9 +23,12 @@ LiveOps::LiveOps(const Parts& parts, absl::AnyInvocable<void(ShardOp&)> expire)
 void LiveOps::Add(ShardOp& op) {
   op.number = last_number_ + 1;
   last_number_ = op.number + op.args.size();  // leaves numbers for its steps
-  op.submitted = parts_.clock.Monotonic();
-  op.deadline = op.submitted + parts_.options.deadline;
-  deadlines_.Append(op);
+  const Clock::Duration now = parts_.clock.Monotonic();
+  const Clock::Duration waited = std::exchange(waited_, {});
+  const bool counts_wait = waited * kNegligibleWaitDivisor > parts_.options.deadline;
+  op.submitted = now - waited;
+  op.deadline = (counts_wait ? op.submitted : now) + parts_.options.deadline;
+  counts_wait ? deadlines_.Insert(op) : deadlines_.Append(op);
   Load(op);
 }
 
@@ -88,7 +93,6 @@ void LiveOps::Load(ShardOp& op) {
   ++ops_;
   op.accounted = op.cost();
   bytes_ += op.accounted;
-  NoteLoad();
   ArmDeadline();
   ArmPublish();
 }
@@ -96,26 +100,18 @@ void LiveOps::Load(ShardOp& op) {
 void LiveOps::Unload(ShardOp& op) {
   deadlines_.Remove(op);
   bytes_ -= op.accounted;
-  NoteLoad();
-}
-
-void LiveOps::NoteLoad() {
-  if (!backlogged_) {
-    backlogged_ = bytes_ > parts_.options.max_queued_bytes;
-  } else if (bytes_ < parts_.options.max_queued_bytes / 2) {
-    backlogged_ = false;
-    if (resume_) resume_();
-  }
 }
 
 void LiveOps::ArmDeadline() {
-  if (deadlines_.empty() || std::exchange(deadline_armed_, true)) return;
-  parts_.wakeups.After(deadlines_.oldest()->deadline - parts_.clock.Monotonic(), [this] {
+  if (deadlines_.empty() || armed_for_ <= deadlines_.oldest()->deadline) return;
+  armed_for_ = deadlines_.oldest()->deadline;
+  parts_.wakeups.After(armed_for_ - parts_.clock.Monotonic(), [this, due = armed_for_] {
+    if (due != armed_for_) return;  // a timer for an earlier deadline has replaced this one
     const Clock::Duration now = parts_.clock.Monotonic();
     while (!deadlines_.empty() && deadlines_.oldest()->deadline <= now) {
       expire_(*deadlines_.oldest());
     }
-    deadline_armed_ = false;
+    armed_for_ = Clock::Duration::max();
     ArmDeadline();
   });
 }

@@ -34,6 +34,8 @@ class LiveOps {
   LiveOps& operator=(const LiveOps&) = delete;
 
   void Add(ShardOp& op);
+  // The next op that is added has spent this much of its deadline in a line.
+  void SetWaited(Clock::Duration waited) { waited_ = waited; }
   // A part times out right before `whole` would, which has no answer yet.
   void AddPart(ShardOp& part, ShardOp& whole);
   void RenewDeadline(ShardOp& op);
@@ -48,16 +50,14 @@ class LiveOps {
   void SetClaimsEnded(absl::AnyInvocable<void(const ShardOp&)> ended) {
     claims_ended_ = std::move(ended);
   }
-  // See Router for these.
-  void SetResume(absl::AnyInvocable<void()> resume) { resume_ = std::move(resume); }
-  bool backlogged() const { return backlogged_; }
+  // The memory of the ops without an answer.
+  size_t bytes() const { return bytes_; }
   bool idle() const { return ops_ == 0; }
 
  private:
   void Load(ShardOp& op);
   // Its client waits for it no more: it is not due, and no reason to stop reading.
   void Unload(ShardOp& op);
-  void NoteLoad();
   void ArmDeadline();
   void ArmPublish();
   void Publish();
@@ -65,13 +65,12 @@ class LiveOps {
   const Parts parts_;
   absl::AnyInvocable<void(ShardOp&)> expire_;
   absl::AnyInvocable<void(const ShardOp&)> claims_ended_;
-  absl::AnyInvocable<void()> resume_;
   DeadlineList deadlines_;
   uint64_t last_number_ = 0;
   size_t ops_ = 0;
   size_t bytes_ = 0;
-  bool backlogged_ = false;
-  bool deadline_armed_ = false;
+  Clock::Duration waited_{};
+  Clock::Duration armed_for_ = Clock::Duration::max();  // the deadline that a timer waits for
 
   obs::LatencyBuffer queue_latency_;
   obs::LatencyBuffer network_latency_;

@@ -16,18 +16,22 @@ class OpQueue {
   OpQueue(OpQueue&& other) noexcept
       : head_(std::move(other.head_)),
         tail_(std::exchange(other.tail_, nullptr)),
-        size_(std::exchange(other.size_, 0)) {}
+        size_(std::exchange(other.size_, 0)),
+        load_(std::exchange(other.load_, 0)) {}
   OpQueue& operator=(OpQueue&& other) noexcept {
     Clear();
     head_ = std::move(other.head_);
     tail_ = std::exchange(other.tail_, nullptr);
     size_ = std::exchange(other.size_, 0);
+    load_ = std::exchange(other.load_, 0);
     return *this;
   }
   ~OpQueue() { Clear(); }
 
   bool empty() const { return head_ == nullptr; }
   size_t size() const { return size_; }
+  // The sum of the ops' `room`.
+  size_t load() const { return load_; }
   ShardOp& front() { return *head_; }
   const ShardOp& front() const { return *head_; }
   void PushBack(OpPtr op) {
@@ -35,12 +39,14 @@ class OpQueue {
     (tail_ == nullptr ? head_ : tail_->next) = std::move(op);
     tail_ = raw;
     ++size_;
+    load_ += raw->room;
   }
   OpPtr PopFront() {
     OpPtr op = std::move(head_);
     head_ = std::move(op->next);
     if (head_ == nullptr) tail_ = nullptr;
     --size_;
+    load_ -= op->room;
     return op;
   }
   // All, in the order submitted.
@@ -63,6 +69,7 @@ class OpQueue {
   OpPtr head_;
   ShardOp* tail_ = nullptr;
   size_t size_ = 0;
+  size_t load_ = 0;
 };
 
 }  // namespace kdb::routing
