@@ -226,11 +226,12 @@ fuzz: deps  ## every fuzz target for FUZZ_SECONDS (60) seconds each; KEEP=1 keep
 
 ##@ Long runs
 SIM := build/release/bin/kdb-sim run --known pkg/testing/sim/seeds.txt --keep $(if $(FIRST),--first $(FIRST))
-sim: build-deps  ## SEEDS (2000) fresh seeds of the simulation after all that ever failed, then 50 on RocksDB, 200 with a rescue, and SEEDS of the operator; FIRST=n repeats a run
+sim: build-deps  ## SEEDS (2000) fresh seeds of the simulation after all that ever failed, then 50 on RocksDB, 200 with a rescue, 200 with a lasting fault, and SEEDS of the operator; FIRST=n repeats a run
 	$(call build_preset,release,kdb-sim operator_simulation_test)
 	@$(SIM) --seeds $(SEEDS)
 	@$(SIM) --seeds 50 engine=rocks
 	@$(SIM) --seeds 200 rescue=1
+	@$(SIM) --seeds 200 gray=1
 	@cd operator/simulation && KDB_FIRST_SEED=$(or $(FIRST),$$(date +%s)) KDB_SEEDS=$(SEEDS) \
 	  ../../build/release/operator/simulation/operator_simulation_test --gtest_filter='*SeedsPass'
 

@@ -166,7 +166,7 @@ absl::StatusOr<std::optional<catalog::Catalog>> KvMember::NewerCatalog(uint64_t 
 void KvMember::Report() {
   if (!replica_->leads()) return;
   const raft::RaftStatus status = node().Status();
-  world().Watch(self_.gid, self_.id).Observed(status);
+  world().Watch(machine().endpoint(), self_.gid, self_.id).Observed(status);
   if (status.commit < status.term_start) return;
   metapb::ReportRequest report;
   report.set_cluster_id(self_.cluster_id);

@@ -1,5 +1,6 @@
 #include "pkg/testing/sim/raft_streams.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "pkg/base/status.h"
@@ -8,10 +9,11 @@
 namespace kdb::sim {
 
 RaftStreams::RaftStreams(World& world, testing::EndpointId endpoint, member::MemberIdentity self)
-    : world_(world),
-      endpoint_(endpoint),
-      self_(std::move(self)),
-      life_(world.loop.random().Next()) {}
+    : world_(world), endpoint_(endpoint), self_(std::move(self)) {
+  self_.run = world.loop.random().Next() | 1;
+  // The copy claims an old release, so a peer that believes the copy can be noticed.
+  if (endpoint >= kFirstDiskCopy) self_.apply_level = 0;
+}
 
 RaftStreams::~RaftStreams() {
   for (auto& [_, lane] : lanes_) lane->sender = nullptr;
@@ -36,15 +38,18 @@ void RaftStreams::SetPeers(std::vector<raftnode::Peer> peers, raft::Index member
     hello.set_from_address(own_address);
     hello.set_members_index(members_index);
     const raft::NodeId id = peer.id;
-    lanes_[id] = std::make_shared<Lane>(
-        Lane{.sender = this, .peer = std::move(peer), .hello = std::move(hello)});
+    lanes_[id] = std::make_shared<Lane>(Lane{
+        .sender = this, .from = endpoint_, .peer = std::move(peer), .hello = std::move(hello)});
   }
 }
 
 void RaftStreams::Send(std::vector<raft::Message> messages) {
   for (raft::Message& m : messages) {
-    world_.Watch(self_.gid, self_.id).Sent(m);
+    world_.Watch(endpoint_, self_.gid, self_.id).Sent(m);
     if (world_.on_sent) world_.on_sent(endpoint_, m);
+    const auto has_data = [](const raft::Entry& entry) { return !entry.data.view().empty(); };
+    if (world_.lose_entries.contains(endpoint_) && std::ranges::any_of(m.entries, has_data))
+      continue;
     auto it = lanes_.find(m.to);
     if (it == lanes_.end()) continue;
     const std::shared_ptr<Lane>& lane = it->second;
@@ -68,25 +73,40 @@ void RaftStreams::Refuse(const std::shared_ptr<Lane>& lane, testing::EndpointId 
 
 absl::Status RaftStreams::Receive(Lane& lane, raft::Message message) {
   if (node_ == nullptr) return absl::UnavailableError("shutting down");
-  if (lane.accepted_in != life_ || lane.accepted_version != group_->version()) {
-    KDB_RETURN_IF_ERROR(Accept(lane));
+  if (lane.accepted_in != self_.run || lane.accepted_version != version()) {
+    KDB_ASSIGN_OR_RETURN(bool is_member, Greet(lane));
+    if (!is_member) {
+      Dial(lane.hello.from_id());
+      KDB_ASSIGN_OR_RETURN(is_member, Greet(lane));
+    }
+    if (!is_member) return absl::OkStatus();
+    lane.accepted_in = self_.run;
+    lane.accepted_version = version();
   }
+  world_.Require(lane.from < kFirstDiskCopy, "a copy of a disk counts as a member");
   node_->Deliver({std::move(message)});
   return absl::OkStatus();
 }
 
-absl::Status RaftStreams::Accept(Lane& lane) {
-  const raftpb::Hello& hello = lane.hello;
-  KDB_RETURN_IF_ERROR(member::CheckHello(hello, self_));
+absl::StatusOr<bool> RaftStreams::Greet(Lane& lane) {
+  KDB_RETURN_IF_ERROR(member::CheckHello(lane.hello, self_));
   if (fenced_) return member::FencedRefusal();
-  KDB_RETURN_IF_ERROR(group_->Admit({.id = hello.from_id(),
-                                     .uuid = hello.from_uuid(),
-                                     .address = hello.from_address(),
-                                     .members_index = hello.members_index(),
-                                     .apply_level = hello.apply_level()}));
-  lane.accepted_in = life_;
-  lane.accepted_version = group_->version();
-  return absl::OkStatus();
+  KDB_ASSIGN_OR_RETURN(const bool is_member, runs_.Admit(lane.hello, *group_));
+  if (lane.sender != nullptr && !world_.network.IsCut(endpoint_, lane.from)) {
+    lane.sender->runs_.NoteAnswer(lane.peer, self_.run);
+  }
+  return is_member;
+}
+
+void RaftStreams::Dial(raft::NodeId id) {
+  const auto it = lanes_.find(id);
+  if (it == lanes_.end()) return;
+  const std::shared_ptr<Lane> lane = it->second;
+  const SimServer* host = world_.HostAt(lane->peer.address);
+  if (host == nullptr || host->member() == nullptr) return;
+  if (world_.network.IsCut(endpoint_, host->endpoint())) return;
+  const absl::Status greeted = host->member()->streams().Greet(*lane).status();
+  if (!greeted.ok()) Refuse(lane, host->endpoint(), greeted);
 }
 
 void RaftStreams::OnRefused(const Lane& lane, const absl::Status& why) {

@@ -10,6 +10,7 @@
 #include "pkg/member/group_view.h"
 #include "pkg/member/member_streams.h"
 #include "pkg/member/raft_transport.h"
+#include "pkg/member/run_check.h"
 #include "pkg/raftnode/raft_node.h"
 #include "pkg/raftnode/transport.h"
 #include "pkg/testing/sim/world.h"
@@ -33,9 +34,11 @@ class RaftStreams final : public raftnode::Transport {
   // What this member sends to one peer.
   struct Lane {
     RaftStreams* sender = nullptr;  // null: it is gone, or has no such peer any more
+    testing::EndpointId from = 0;
     raftnode::Peer peer;
     raftpb::Hello hello;
-    // The hello was accepted in this life of the receiver, with the members that it knew then.
+    // The hello was accepted in this run of the receiver, with the members and runs that it knew
+    // then.
     uint64_t accepted_in = 0;
     uint64_t accepted_version = 0;
   };
@@ -43,7 +46,12 @@ class RaftStreams final : public raftnode::Transport {
   absl::Status Receive(Lane& lane, raft::Message message);
 
  private:
-  absl::Status Accept(Lane& lane);
+  // Judges the lane's hello, and answers it. Returns whether the sender is the member.
+  absl::StatusOr<bool> Greet(Lane& lane);
+  // Asks for the run at the member's registered address. Servers hold the member's messages
+  // meanwhile; here the answer takes no time.
+  void Dial(raft::NodeId id);
+  uint64_t version() const { return group_->version() + runs_.version(); }
   // By whom a message arrived at.
   static void Refuse(const std::shared_ptr<Lane>& lane, testing::EndpointId receiver,
                      const absl::Status& why);
@@ -51,8 +59,8 @@ class RaftStreams final : public raftnode::Transport {
 
   World& world_;
   const testing::EndpointId endpoint_;
-  const member::MemberIdentity self_;
-  const uint64_t life_;
+  member::MemberIdentity self_;
+  member::RunCheck runs_;
   member::GroupView* group_ = nullptr;
   raftnode::RaftNode* node_ = nullptr;
   bool fenced_ = false;

@@ -17,6 +17,7 @@
 #include "pkg/routing/router.h"
 #include "pkg/server/kv_replica.h"
 #include "pkg/server/moves/move_source.h"
+#include "pkg/testing/sim/gray/options.h"
 #include "pkg/testing/sim/sim_disk.h"
 #include "pkg/testing/sim_network.h"
 
@@ -78,7 +79,7 @@ struct Scenario {
   // What the text does not name has its default. INVALID_ARGUMENT names the word that is wrong.
   static absl::StatusOr<Scenario> Parse(std::string_view text) { return Scenario().With(text); }
   // As Parse, but what the text does not name stays as it is here. A text that turns `rescue` on
-  // starts from WithRescue.
+  // starts from WithRescue, and one that turns `gray` on from WithGrayCase.
   absl::StatusOr<Scenario> With(std::string_view text) const;
   // Turns `rescue` on, and draws the settings that it depends on again.
   Scenario WithRescue() const;
@@ -164,6 +165,10 @@ struct Scenario {
   LossAt loss = LossAt::kAnyTime;  // of the first
   // With `rescue`: the run is about machines that return afterwards (returns/returns_run.h).
   bool returns = false;
+
+  // After the other faults, one fault lasts while the cluster must serve (gray/). No seed draws it.
+  bool gray = false;
+  GrayOptions lasting;
 
   // Leaders keep the limits of databases (limits/limit_run_test.cc). It has no text form.
   bool limits = false;

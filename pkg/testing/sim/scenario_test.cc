@@ -64,6 +64,29 @@ TEST(ScenarioTest, ARescueDrawsOnlyWhatTheTextDoesNotName) {
   EXPECT_TRUE(ErrorOf("rescue=1 faults=clock").starts_with("scenario: a rescue needs"));
 }
 
+TEST(ScenarioTest, GraySeedsTakeEveryCourseAndAilment) {
+  std::set<Course> courses;
+  std::set<Ailment> ailments;
+  for (uint64_t seed = 0; seed < 50; ++seed) {
+    const Scenario drawn = Scenario::FromSeed(seed).With("gray=1").value();
+    courses.insert(drawn.lasting.course);
+    ailments.insert(drawn.lasting.ailment);
+    EXPECT_EQ(Scenario::Parse(drawn.ToText()).value().ToText(), drawn.ToText());
+    EXPECT_EQ(Scenario::FromSeed(seed).With("gray=1 course=dead-group").value().shards, 2);
+  }
+  EXPECT_EQ(courses.size(), std::size(kCourseNames));
+  EXPECT_EQ(ailments.size(), std::size(kAilmentNames));
+}
+
+TEST(ScenarioTest, ACourseNeedsACertainCluster) {
+  EXPECT_TRUE(ErrorOf("gray=1 faults=members").starts_with("scenario: gray needs"));
+  EXPECT_EQ(ErrorOf("gray=1 course=two servers=1"),
+            "scenario: this course needs 3 or more members");
+  EXPECT_EQ(ErrorOf("gray=1 course=dead-group shards=1"),
+            "scenario: this course needs 2 or more shards");
+  EXPECT_EQ(ErrorOf("gray=1 rate=0"), "scenario: rate must not be 0");
+}
+
 TEST(ScenarioTest, BadTextIsRefused) {
   EXPECT_EQ(ErrorOf("seed"), "scenario: 'seed' is not NAME=VALUE");
   EXPECT_EQ(ErrorOf("seed=1 seed=2"), "scenario: 'seed=2' comes twice");

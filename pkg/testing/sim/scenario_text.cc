@@ -8,6 +8,7 @@
 
 #include "absl/time/time.h"
 #include "pkg/base/status.h"
+#include "pkg/testing/sim/gray/cases.h"
 #include "pkg/testing/sim/scenario.h"
 
 namespace kdb::sim {
@@ -31,6 +32,16 @@ void VisitRescueSettings(Scenario& s, Visit& visit) {
   visit("lost-groups", s.lost_groups);
   visit("loss", s.loss);
   visit("returns", s.returns);
+}
+
+template <typename Scenario, typename Visit>
+void VisitGraySettings(Scenario& s, Visit& visit) {
+  visit("gray", s.gray);
+  visit("course", s.lasting.course);
+  visit("ailment", s.lasting.ailment);
+  visit("in-meta", s.lasting.in_meta);
+  visit("sick-delay", s.lasting.delay);
+  visit("rate", s.lasting.rate);
 }
 
 // Calls visit(name, setting) for all that a scenario has.
@@ -98,6 +109,7 @@ void VisitSettings(Scenario& s, Visit visit) {
   visit("rollbacks", s.rollbacks);
   visit("finalize-after", s.finalize_after);
   VisitRescueSettings(s, visit);
+  VisitGraySettings(s, visit);
 }
 
 std::string Print(std::integral auto value) { return std::to_string(value); }
@@ -114,6 +126,10 @@ std::string Print(const std::optional<std::chrono::duration<Rep, Period>>& value
 std::string Print(EngineKind engine) { return std::string(kEngineNames[static_cast<int>(engine)]); }
 
 std::string Print(LossAt loss) { return std::string(kLossNames[static_cast<int>(loss)]); }
+
+std::string Print(Course course) { return std::string(kCourseNames[static_cast<int>(course)]); }
+
+std::string Print(Ailment ailment) { return std::string(kAilmentNames[static_cast<int>(ailment)]); }
 
 std::string Print(const std::vector<Fault>& faults) {
   std::vector<std::string_view> names;
@@ -167,6 +183,12 @@ bool Read(std::string_view text, EngineKind& engine) {
 
 bool Read(std::string_view text, LossAt& loss) { return ReadName(text, kLossNames, loss); }
 
+bool Read(std::string_view text, Course& course) { return ReadName(text, kCourseNames, course); }
+
+bool Read(std::string_view text, Ailment& ailment) {
+  return ReadName(text, kAilmentNames, ailment);
+}
+
 // Calls read(word) for each between commas, while it is true.
 bool ReadList(std::string_view text, auto read) {
   while (true) {
@@ -207,6 +229,24 @@ absl::Status ReadSetting(std::string_view name, std::string_view text, Scenario&
   return absl::InvalidArgumentError(
       known ? fmt::format("scenario: '{}' is no value of {}", text, name)
             : fmt::format("scenario: there is no setting '{}'", name));
+}
+
+absl::Status CheckGray(const Scenario& s) {
+  const GrayOptions& lasting = s.lasting;
+  if (s.rescue || s.moves || s.spare_servers > 0 || s.Has(Fault::kMembers) ||
+      s.Has(Fault::kLostDisk)) {
+    return absl::InvalidArgumentError(
+        "scenario: gray needs rescue=0, moves=0, spare-servers=0, and no changes of members");
+  }
+  const bool needs_peers = lasting.course != Course::kAll && !lasting.has_crowds();
+  if (needs_peers && (lasting.in_meta ? s.metas : s.servers) < 3) {
+    return absl::InvalidArgumentError("scenario: this course needs 3 or more members");
+  }
+  if (lasting.course == Course::kDeadGroup && s.shards < 2) {
+    return absl::InvalidArgumentError("scenario: this course needs 2 or more shards");
+  }
+  if (lasting.rate == 0) return absl::InvalidArgumentError("scenario: rate must not be 0");
+  return absl::OkStatus();
 }
 
 // What a simulation cannot do without.
@@ -266,6 +306,12 @@ absl::StatusOr<Scenario> Scenario::With(std::string_view text) const {
     KDB_RETURN_IF_ERROR(ReadSetting(word.substr(0, equals), word.substr(equals + 1), scenario));
   }
   if (scenario.rescue && !rescue) return scenario.WithRescue().With(text);
+  if (scenario.gray && !gray) {
+    std::optional<Course> course;
+    if (names.contains("course")) course = scenario.lasting.course;
+    return WithGrayCase(scenario, course).With(text);
+  }
+  if (scenario.gray) KDB_RETURN_IF_ERROR(CheckGray(scenario));
   KDB_RETURN_IF_ERROR(Check(scenario));
   return scenario;
 }

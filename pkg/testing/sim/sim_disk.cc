@@ -1,5 +1,7 @@
 #include "pkg/testing/sim/sim_disk.h"
 
+#include <fmt/format.h>
+
 #include <utility>
 
 #include "pkg/base/status.h"
@@ -7,6 +9,22 @@
 #include "pkg/testing/rocks/stepped_engine.h"
 
 namespace kdb::sim {
+namespace {
+
+absl::Status CopyFiles(FileSystem& from, FileSystem& to, const std::string& path) {
+  const absl::StatusOr<std::vector<std::string>> names = from.List(path);
+  if (!names.ok()) {  // it is no directory
+    KDB_ASSIGN_OR_RETURN(const std::string content, ReadFile(from, path));
+    return WriteFileDurably(to, path, content);
+  }
+  KDB_RETURN_IF_ERROR(CreateDirs(to, path));
+  for (const std::string& name : *names) {
+    KDB_RETURN_IF_ERROR(CopyFiles(from, to, fmt::format("{}/{}", path, name)));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
 
 absl::StatusOr<storage::Engine*> SimDisk::OpenEngine(const std::string& dir) {
   if (kind_ == EngineKind::kMemory) return OpenMemoryEngine(dir);
@@ -40,6 +58,17 @@ void SimDisk::FinishEnd(End how, Random& random) {
   rocks_ = nullptr;
   if (how != End::kStop) faults().Clear();
   if (memory_ != nullptr) memory_->Crash(random);
+}
+
+absl::Status SimDisk::CopyFrom(SimDisk& original) {
+  KDB_RETURN_IF_ERROR(CopyFiles(original.files(), files(), kDataDir));
+  if (kind_ == EngineKind::kRocks) return absl::OkStatus();
+  const std::string dir = "/engine";
+  KDB_RETURN_IF_ERROR(original.memory_->Checkpoint(dir));
+  KDB_RETURN_IF_ERROR(CopyFiles(original.files(), files(), dir));
+  KDB_ASSIGN_OR_RETURN(memory_, storage::OpenMemoryEngine(files(), dir));
+  snapshot_ = original.snapshot_;
+  return RemoveTree(original.files(), dir);
 }
 
 void SimDisk::Wipe() {

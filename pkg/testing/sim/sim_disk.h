@@ -13,6 +13,8 @@
 
 namespace kdb::sim {
 
+inline constexpr char kDataDir[] = "/data";
+
 // How a process ends.
 enum class End {
   kStop,      // cleanly; what the engine did not flush is gone with its memory
@@ -48,6 +50,8 @@ class SimDisk {
   void FinishEnd(End how, Random& random);
   // All is lost: an empty disk. No process runs.
   void Wipe();
+  // Fills this empty disk with a snapshot of `original`, whose member may be running.
+  absl::Status CopyFrom(SimDisk& original);
 
  private:
   absl::StatusOr<storage::Engine*> OpenMemoryEngine(const std::string& dir);

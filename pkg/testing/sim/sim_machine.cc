@@ -18,6 +18,7 @@ SimMachine::SimMachine(testing::SimLoop& loop, testing::EndpointId endpoint, Eng
                        testing::SimLoop::Duration apply_delay)
     : clock(loop, kEpochMs), disk(engine, clock), endpoint_(endpoint) {
   for (const char* name : kNames) threads_.push_back(loop.NewExecutor(name));
+  log_role_.thread = &thread(kLog);
   SetNormalDiskLatency();
   threads_[kApply]->SetLatency(microseconds(0), apply_delay);
   // A drifting clock rounds a timer of 1 ns to none, and a router would then wait for it for ever.
@@ -36,6 +37,7 @@ void SimMachine::Starve(size_t thread) {
 }
 
 void SimMachine::Thaw() {
+  reads_hang_since_.reset();
   for (const auto& thread : threads_) thread->Resume();
 }
 
@@ -50,13 +52,28 @@ void SimMachine::SetDiskLatency(testing::SimLoop::Duration min, testing::SimLoop
 
 void SimMachine::SetNormalDiskLatency() { SetDiskLatency(microseconds(200), milliseconds(2)); }
 
+void SimMachine::LogRole::Post(Task task) {
+  if (sync_time.count() == 0) return thread->Post(std::move(task));
+  thread->PostAfter(sync_time, std::move(task));
+}
+
+void SimMachine::HangReads() {
+  Starve(kWork1);
+  Starve(kWork2);
+  reads_hang_since_ = clock.Monotonic();
+}
+
+Clock::Duration SimMachine::OldestRead() const {
+  return reads_hang_since_ ? clock.Monotonic() - *reads_hang_since_ : Clock::Duration(0);
+}
+
 void SimMachine::SetDrift(double ppm) {
   clock.SetDrift(ppm);
   for (const auto& thread : threads_) thread->SetTimerRate(clock.timer_rate());
 }
 
 raftnode::Executors SimMachine::roles() {
-  return {thread(kRaft), thread(kLog), thread(kApply), thread(kCatchUp), thread(kBackground)};
+  return {thread(kRaft), log_role_, thread(kApply), thread(kCatchUp), thread(kBackground)};
 }
 
 std::vector<Executor*> SimMachine::workers() { return {&thread(kWork1), &thread(kWork2)}; }

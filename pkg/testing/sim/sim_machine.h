@@ -3,6 +3,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "pkg/obs/metrics.h"
@@ -48,6 +49,12 @@ class SimMachine {
   void SetDiskLatency(testing::SimLoop::Duration min, testing::SimLoop::Duration max);
   void SetNormalDiskLatency();
   void StallDisk() { Starve(kLog); }
+  // Each write of the log takes this much longer. Unlike latency, this spares the log's timers.
+  void SetSyncTime(testing::SimLoop::Duration time) { log_role_.sync_time = time; }
+  // The workers wait for a table read until Thaw.
+  void HangReads();
+  // As raftnode::Options::oldest_read.
+  Clock::Duration OldestRead() const;
   void SetDrift(double ppm);
 
   testing::EndpointId endpoint() const { return endpoint_; }
@@ -61,8 +68,21 @@ class SimMachine {
   obs::Registry metrics;
 
  private:
+  struct LogRole final : Executor {
+    void Post(Task task) override;
+    void PostAfter(std::chrono::nanoseconds delay, Task task) override {
+      thread->PostAfter(delay, std::move(task));
+    }
+    size_t Backlog() const override { return thread->Backlog(); }
+
+    Executor* thread = nullptr;
+    testing::SimLoop::Duration sync_time{0};
+  };
+
   const testing::EndpointId endpoint_;
   std::vector<std::unique_ptr<testing::SimExecutor>> threads_;
+  LogRole log_role_;
+  std::optional<Clock::Duration> reads_hang_since_;
   uint64_t stalls_ = 0;
 };
 

@@ -40,13 +40,14 @@ absl::Status SimMember::Open() {
   FileSystem& files = machine().disk.files();
   raftnode::Options raft = world().scenario.replica.raft;
   raft.paths = {kDataDir};
+  raft.oldest_read = [this] { return machine().OldestRead(); };
   raft.wal.seed = world().loop.random().Next() | 1;  // every life its own
   KDB_RETURN_IF_ERROR(CreateDirs(files, raft.paths.log()));
   KDB_RETURN_IF_ERROR(
       member::InstallSnapshot(files, raft.paths, raft.wal, machine().metrics, services_.logger));
   KDB_ASSIGN_OR_RETURN(storage::Engine * disk, machine().disk.OpenEngine(raft.paths.state()));
   unwatched_engine_ = OpenEngine(*disk);
-  GroupWatch& watch = world().Watch(self_.gid, self_.id);
+  GroupWatch& watch = world().Watch(machine().endpoint(), self_.gid, self_.id);
   KDB_RETURN_IF_ERROR(watch.Copied(self_.id, *unwatched_engine_));
   engine_ = std::make_unique<WatchedEngine>(watch, self_.id, *unwatched_engine_);
   snapshots_ = std::make_unique<member::SnapshotStreams>(

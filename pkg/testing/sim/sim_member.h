@@ -19,8 +19,6 @@
 
 namespace kdb::sim {
 
-inline constexpr char kDataDir[] = "/data";
-
 // What a member uses of its server; all of it outlives the member.
 struct MemberServices {
   World& world;

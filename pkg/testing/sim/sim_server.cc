@@ -250,7 +250,8 @@ void SimServer::Accept(std::shared_ptr<Connection> connection) {
 
 void SimServer::OnLeadership() {
   if (member_ == nullptr) return;  // it is starting
-  world_.Watch(member_->self().gid, member_->self().id).Observed(member_->node().Status());
+  world_.Watch(endpoint(), member_->self().gid, member_->self().id)
+      .Observed(member_->node().Status());
   if (kv() != nullptr) kv()->OnLeadership();
   const bool leads = this->leads();
   if (leads != std::exchange(led_, leads)) {

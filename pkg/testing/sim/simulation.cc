@@ -1,5 +1,4 @@
-// The phases of a run, in their order. They stay in one file, because all are short steps of one
-// private class and share its state.
+// The phases of a run, in their order.
 #include "pkg/testing/sim/simulation.h"
 
 #include <fmt/format.h>
@@ -9,10 +8,7 @@
 #include <optional>
 
 #include "pkg/base/settled_clock.h"
-#include "pkg/hashcheck/state_hasher.h"
-#include "pkg/meta/catalog_rules.h"
 #include "pkg/pubsub/limits.h"
-#include "pkg/raftnode/node_metrics.h"
 #include "pkg/testing/sim/backups.h"
 #include "pkg/testing/sim/checks.h"
 #include "pkg/testing/sim/client.h"
@@ -22,6 +18,8 @@
 #include "pkg/testing/sim/drawn/lull.h"
 #include "pkg/testing/sim/drawn/table_client.h"
 #include "pkg/testing/sim/faults.h"
+#include "pkg/testing/sim/gray/overloads.h"
+#include "pkg/testing/sim/gray/sick_members.h"
 #include "pkg/testing/sim/keyspace_checks.h"
 #include "pkg/testing/sim/late_writes.h"
 #include "pkg/testing/sim/loans/bank.h"
@@ -33,6 +31,8 @@
 #include "pkg/testing/sim/returns/returns_run.h"
 #include "pkg/testing/sim/rollbacks/upgrade.h"
 #include "pkg/testing/sim/scaler.h"
+#include "pkg/testing/sim/settled/group_checks.h"
+#include "pkg/testing/sim/settled/report.h"
 #include "pkg/testing/sim/world.h"
 
 namespace kdb::sim {
@@ -48,8 +48,6 @@ constexpr uint64_t kProgressCalls = 5;
 // For a change of members that is under way then: a source of snapshots that fell silent, another
 // one, two elections.
 constexpr seconds kChangeLimit{30};
-// A member that was away may have to fetch a snapshot, at a hundred kilobytes a second.
-constexpr seconds kSettleLimit{30};
 // For all slots of a group, in small portions.
 constexpr seconds kMoveLimit{60};
 // Between looks at what should go on by itself.
@@ -69,6 +67,7 @@ class Simulation {
   void ResumeClients();
   bool GoOnWithoutOne();
   bool ResumeProgress();
+  bool RunLastingFault();
   bool FinishUpgrade();
   bool LevelIsRaised();
   bool EachIsAnswered();
@@ -87,11 +86,9 @@ class Simulation {
   bool MetaServes();
   void CheckGroups();
   void CompareReplicas();
-  void CompareReplicas(const ServerGroup& group, const raftnode::Membership& members);
-  bool CatalogKnows(const ServerGroup& group, const raftnode::Membership& members);
   // Like SimLoop::RunUntil, for a condition that is costly to check.
   bool Poll(const std::function<bool()>& done, seconds limit);
-  bool Require(bool holds, const char* what);
+  bool Require(bool holds, const char* what) { return world_.Require(holds, what); }
   Report MakeReport() const;
 
   World world_;
@@ -111,6 +108,8 @@ class Simulation {
   Pipelines pipelines_;
   std::optional<Backups> backups_;
   std::optional<Upgrade> upgrade_;
+  std::optional<SickMembers> sick_members_;
+  std::optional<Overloads> overloads_;
   size_t done_in_faults_ = 0;
   uint64_t moved_in_faults_ = 0;
 };
@@ -145,7 +144,7 @@ Report Simulation::Run() {
   for (const auto& proxy : cluster_.proxies()) proxy->Start();
   RunFaults();
   if (Require(GoOnWithoutOne(), "no progress while one machine is away") &&
-      Require(ResumeProgress(), "no progress after all was healed") &&
+      Require(ResumeProgress(), "no progress after all was healed") && RunLastingFault() &&
       Require(FinishUpgrade(), "no progress during the upgrade") &&
       Require(!LogIsHeld() || EndChanges(), "a change of the members did not end under load") &&
       Require(EndMoves(), "a move did not end under load") &&
@@ -253,6 +252,23 @@ bool Simulation::ResumeProgress() {
   } while (log_.done() < world_.scenario.calls);
   Lull();
   return true;
+}
+
+bool Simulation::RunLastingFault() {
+  if (!world_.scenario.gray) return true;
+  world_.loop.RunFor(seconds(3));  // members forget the delays of earlier faults
+  for (size_t i = 0; i < members_.size(); ++i) {
+    if (!AwaitReady(world_, *cluster_.groups()[i], members_[i]->members())) return false;
+  }
+  if (world_.scenario.lasting.has_crowds()) {
+    PauseClients();
+    overloads_.emplace(world_, cluster_).Run();
+    ResumeClients();
+  } else {
+    sick_members_.emplace(world_, cluster_, log_, clients_).Run();
+  }
+  done_in_faults_ = log_.done();
+  return Require(EachIsAnswered(), "no progress after the lasting fault");
 }
 
 // Server by server, as people do it.
@@ -437,99 +453,27 @@ bool Simulation::MetaServes() {
 void Simulation::CheckGroups() {
   Require(MetaServes(), "meta carries out no call");
   for (size_t i = 0; i < members_.size(); ++i) {
-    const ServerGroup& group = *cluster_.groups()[i];
-    if (world_.IsRetired(group.gid())) continue;
-    const raftnode::Membership& members = members_[i]->members();
-    auto quiet = [&] { return group.OthersAreQuiet(members); };
-    Require(world_.loop.RunUntil(quiet, kSettleLimit), "a member that was removed serves still");
-    auto known = [&] { return CatalogKnows(group, members); };
-    Require(world_.loop.RunUntil(known, kSettleLimit), "the catalog has other members");
+    CheckMembers(world_, *cluster_.groups()[i], members_[i]->members(), cluster_.meta());
   }
   CompareReplicas();
 }
 
 void Simulation::CompareReplicas() {
   for (size_t i = 0; i < members_.size(); ++i) {
-    CompareReplicas(*cluster_.groups()[i], members_[i]->members());
+    CheckReplicasAgree(world_, *cluster_.groups()[i], members_[i]->members());
   }
-}
-
-void Simulation::CompareReplicas(const ServerGroup& group, const raftnode::Membership& members) {
-  auto settled = [&] { return world_.IsRetired(group.gid()) || group.Settled(members); };
-  if (!Require(world_.loop.RunUntil(settled, kSettleLimit), "the replicas did not catch up"))
-    return;
-  if (world_.IsRetired(group.gid())) return;
-  std::vector<uint64_t> digests;
-  for (SimMember* member : group.Running(members)) {
-    absl::StatusOr<uint64_t> digest = hashcheck::StateDigest(member->engine());
-    if (!Require(digest.ok(), "a state cannot be read")) return;
-    digests.push_back(*digest);
-  }
-  bool same = std::all_of(digests.begin(), digests.end(),
-                          [&](uint64_t digest) { return digest == digests.front(); });
-  Require(same, "the replicas' states differ");
-}
-
-bool Simulation::CatalogKnows(const ServerGroup& group, const raftnode::Membership& members) {
-  const SimServer* leader = cluster_.meta().leader();
-  if (leader == nullptr) return false;
-  const catalog::Catalog& catalog = leader->meta()->state()->catalog();
-  const catalog::Group* known =
-      group.gid() == 0 ? &catalog.meta() : meta::FindGroup(*leader->meta()->state(), group.gid());
-  return std::equal(known->members().begin(), known->members().end(), members.members.begin(),
-                    members.members.end(), [](const catalog::Member& a, const auto& b) {
-                      return a.SerializeAsString() == b.second.SerializeAsString();
-                    });
-}
-
-bool Simulation::Require(bool holds, const char* what) {
-  if (!holds) world_.Problem(what);
-  return holds;
 }
 
 Report Simulation::MakeReport() const {
-  Report report;
-  report.problems = world_.problems;
-  report.trace_hash = world_.trace.hash();
-  report.calls = log_.calls().size();
-  report.done = log_.done();
+  Report report = ReportOf(world_, cluster_, log_);
   report.done_in_faults = done_in_faults_;
   report.faults = faults_.injected();
-  report.changes = world_.changes;
-  report.transfers = world_.transfers;
-  report.snapshots = world_.snapshots;
-  for (SimServer* server : cluster_.servers()) {
-    const raftnode::NodeMetrics metrics(server->machine().metrics);
-    report.lease_reads += static_cast<uint64_t>(metrics.lease_reads.Value());
-  }
   report.moved_slots = moved_in_faults_;
-  report.elements = world_.elements.deliveries();
-  report.put_backs = world_.put_backs;
-  report.restored_backups = world_.restored_backups;
-  report.restored_times = world_.restored_times;
-  report.restored_copies = world_.restored_copies;
-  report.steps = world_.steps;
-  report.held = world_.held;
   report.whole_sets = copies_.reads();
   report.bank_transfers = bank_.transfers();
-  report.decisions = world_.slots.decisions();
-  report.holds = world_.slots.holds();
-  for (const auto& proxy : cluster_.proxies()) {
-    const routing::RouterMetrics metrics = proxy->router_metrics();
-    report.tries_answered += static_cast<uint64_t>(metrics.tries_answered.Value());
-    report.tries_logged += static_cast<uint64_t>(metrics.tries_logged.Value());
-  }
   if (upgrade_) report.upgrades = upgrade_->cases();
   report.cancels = scaler_.cancels();
-  report.retired = static_cast<uint64_t>(world_.catalog.retired_size());
-  report.rows = table_clients_.succeeded();
-  for (const Call& call : log_.calls()) {
-    if (call.outcome == Outcome::kDone && call.args[0] == "flushall")
-      report.rows.insert("flushall");
-    if (call.outcome == Outcome::kOpen) ++report.unknown;
-    if (call.outcome == Outcome::kNothing && !call.refused) ++report.timeouts;
-  }
-  report.simulated_seconds = static_cast<double>(world_.loop.Now().count()) / 1e9;
+  for (const std::string& row : table_clients_.succeeded()) report.rows.insert(row);
   return report;
 }
 

@@ -44,6 +44,13 @@ TEST(SimulationDeterminismTest, SameTraceWithARescue) {
   EXPECT_EQ(report.trace_hash, TraceOf(scenario));
 }
 
+TEST(SimulationDeterminismTest, SameTraceWithALastingFault) {
+  for (const char* text : {"gray=1 course=copy", "gray=1 course=storm"}) {
+    const Scenario scenario = *Scenario::FromSeed(2).With(text);
+    EXPECT_EQ(TraceOf(scenario), TraceOf(Scenario::Parse(scenario.ToText()).value())) << text;
+  }
+}
+
 TEST(SimulationDeterminismTest, SameTraceWithQueues) {
   const Scenario scenario =
       *Scenario::FromSeed(1).With("queues=1 page-bytes=48 shards=2 proxies=2 time=3s calls=500");

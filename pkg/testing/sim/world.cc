@@ -25,7 +25,13 @@ void World::Problem(std::string what) {
   if (problems.size() < kMaxProblems) problems.push_back(std::move(what));
 }
 
-GroupWatch& World::Watch(uint64_t gid, uint64_t member) {
+bool World::Require(bool holds, const char* what) {
+  if (!holds) Problem(what);
+  return holds;
+}
+
+GroupWatch& World::Watch(testing::EndpointId machine, uint64_t gid, uint64_t member) {
+  if (machine >= kFirstDiskCopy) return copy_watches_[machine];
   return watches_[{gid, gid == 0 ? *std::prev(first_meta_ids.upper_bound(member)) : 0}];
 }
 

@@ -35,6 +35,8 @@ namespace kdb::sim {
 inline constexpr int64_t kEpochMs = 1'700'000'000'000;
 inline constexpr testing::EndpointId kFirstProxy = 10'000;     // servers: their numbers
 inline constexpr testing::EndpointId kDesk = kFirstProxy - 1;  // calls to meta come from here
+// Servers from this number on run on a copy of a member's disk.
+inline constexpr testing::EndpointId kFirstDiskCopy = 9000;
 
 class SimServer;
 
@@ -60,10 +62,13 @@ struct World {
 
   // The simulation has failed: `what` is a reason.
   void Problem(std::string what);
+  // Returns `holds`. If that is false, `what` is a problem.
+  bool Require(bool holds, const char* what);
   // Who answers at `address`; null: nobody.
   SimServer* HostAt(const std::string& address) const;
-  // Returns the watch of this member's group. Each recovery founds another meta group.
-  GroupWatch& Watch(uint64_t gid, uint64_t member);
+  // Returns the watch of this member's group. Each recovery founds another meta group. A copy of a
+  // disk has a watch of its own.
+  GroupWatch& Watch(testing::EndpointId machine, uint64_t gid, uint64_t member);
   // A version names one catalog, whoever has it.
   void SeenCatalog(const catalog::Catalog& seen);
   // All that were seen, serialized, by version.
@@ -99,7 +104,8 @@ struct World {
   // With `copies`: the results `unfinished` and `held` that were sent to proxies.
   uint64_t steps = 0;
   uint64_t held = 0;
-  std::set<testing::EndpointId> uninformed;  // these processes get no catalog
+  std::set<testing::EndpointId> uninformed;    // these processes get no catalog
+  std::set<testing::EndpointId> lose_entries;  // their messages with proposals are lost
   GossipRoutes gossip;
   std::set<uint64_t> first_meta_ids{0};  // each meta group's member ids start at one of these
   // Sees every message between members as it is sent, and from where.
@@ -114,7 +120,8 @@ struct World {
 
  private:
   std::map<std::pair<uint64_t, uint64_t>, GroupWatch> watches_;  // by group and first id
-  std::map<uint64_t, std::string> catalogs_;                     // by version
+  std::map<testing::EndpointId, GroupWatch> copy_watches_;
+  std::map<uint64_t, std::string> catalogs_;  // by version
 };
 
 }  // namespace kdb::sim

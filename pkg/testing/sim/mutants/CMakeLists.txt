@@ -2,9 +2,9 @@
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 add_executable(kdb-mutants EXCLUDE_FROM_ALL main.cc)
 target_link_libraries(kdb-mutants PRIVATE kdb_sim_runner CLI11::CLI11)
-target_compile_definitions(kdb-mutants PRIVATE KDB_RAFT_TEST="$<TARGET_FILE:raft_test>"
-                                               KDB_DETERMINISM_TEST="$<TARGET_FILE:determinism_test>"
-                                               KDB_KV_TEST="$<TARGET_FILE:kv_test>"
-                                               KDB_SERVER_TEST="$<TARGET_FILE:server_test>")
-add_dependencies(kdb-mutants raft_test determinism_test kv_test server_test)
+foreach(program raft_test determinism_test kv_test server_test member_test net_test testing_test)
+  string(TOUPPER ${program} name)
+  target_compile_definitions(kdb-mutants PRIVATE KDB_${name}="$<TARGET_FILE:${program}>")
+  add_dependencies(kdb-mutants ${program})
+endforeach()
 kdb_use_allocator(kdb-mutants)

@@ -51,11 +51,28 @@ Report RunProgram(const char* command, uint64_t seed) {
   return {};
 }
 
+// Returns null if the finder is a simulation.
+const char* UnitTestProgram(Finder finder) {
+  switch (finder) {
+    case Finder::kKvTest:
+      return KDB_KV_TEST;
+    case Finder::kServerTest:
+      return KDB_SERVER_TEST;
+    case Finder::kMemberTest:
+      return KDB_MEMBER_TEST;
+    case Finder::kNetTest:
+      return KDB_NET_TEST;
+    case Finder::kNodeTest:
+      return KDB_TESTING_TEST;
+    default:
+      return nullptr;
+  }
+}
+
 Report RunFinder(const Mutant& mutant, const Scenario& scenario) {
   const Finder finder = mutant.finder;
   if (finder == Finder::kCluster) return sim::Run(scenario, false);
-  if (finder == Finder::kKvTest || finder == Finder::kServerTest) {
-    const char* program = finder == Finder::kKvTest ? KDB_KV_TEST : KDB_SERVER_TEST;
+  if (const char* program = UnitTestProgram(finder); program != nullptr) {
     const std::string command =
         fmt::format("exec '{}' '--gtest_filter={}'", program, mutant.found_by);
     return RunProgram(command.c_str(), scenario.seed);
@@ -71,7 +88,7 @@ Report RunFinder(const Mutant& mutant, const Scenario& scenario) {
 
 std::string_view NameOf(Finder finder) {
   if (finder == Finder::kCluster) return "cluster";
-  if (finder == Finder::kKvTest || finder == Finder::kServerTest) return "a unit test";
+  if (UnitTestProgram(finder) != nullptr) return "a unit test";
   if (finder == Finder::kLease) return "pkg/raft with clocks";
   return finder == Finder::kCore ? "pkg/raft" : "one log";
 }

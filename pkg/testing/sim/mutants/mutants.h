@@ -10,10 +10,13 @@ enum class Finder {
   kCore,     // of pkg/raft alone, which does in a second what a cluster meets in a day
   kLease,    // pkg/raft with clocks: lease_simulation_test.cc
   kLog,      // pkg/testing/determinism
-  // One unit test, which `found_by` names: for a rule that a cluster rarely needs, or only for
-  // speed.
+  // One unit test, which `found_by` names: for a rule that a cluster rarely needs, that only adds
+  // speed, or that needs sockets.
   kKvTest,
   kServerTest,
+  kMemberTest,
+  kNetTest,
+  kNodeTest,  // pkg/testing/raftnode_*_test.cc
 };
 
 struct Mutant {
@@ -372,6 +375,65 @@ inline constexpr Mutant kMutants[] = {
      20, "rule 4 ", kPipelines},
     {"prefix_skips_lender", "KEYS in a script lacks the keys of other groups", Finder::kCluster, 20,
      "rule 5 ", kPipelines},
+
+    // Copies of disks, and dead streams.
+    {"any_run_is_member", "a copy of a disk takes part in elections", Finder::kCluster, 10,
+     "a copy of a disk counts as a member", "gray=1 course=copy"},
+    {"any_run_tells_level", "a copy's feature version counts as the member's", Finder::kCluster, 10,
+     "believes the feature version of a copy", "gray=1 course=copy"},
+    {"first_run_stays_member", "a member that has restarted counts as a copy", Finder::kCluster, 10,
+     "no leader is elected|did not become ready|no progress", "gray=1 course=copy"},
+    {"heard_address_is_trusted", "peers dial any process that claims a member's name",
+     Finder::kNetTest, 1, "DialerTest.ASourceThatTheSendersNameLacksIsNotDialled"},
+    {"heard_address_beats_dns", "a stream's source address overrides the name server",
+     Finder::kNetTest, 1, "NamesTest.OutsideKubernetesASourceCountsOnlyWhileAllLookUpsHaveFailed"},
+    {"silent_stream_is_kept", "a dead stream waits for TCP's timeout", Finder::kMemberTest, 1,
+     "RaftTransportTest.ASilentStreamIsDialledAgain"},
+
+    // Sick members.
+    {"slow_leader_stays", "a leader with a slow disk keeps leading", Finder::kCluster, 10,
+     "no healthy member leads", "gray=1 course=leader in-meta=0 ailment=slow-syncs"},
+    {"stuck_leader_stays", "a leader that applies nothing keeps leading", Finder::kCluster, 10,
+     "no healthy member leads", "gray=1 course=leader in-meta=0 ailment=hung-apply"},
+    {"stalled_leader_stays", "a leader whose sync hangs does not step down", Finder::kCluster, 10,
+     "no healthy member leads", "gray=1 course=leader in-meta=0 ailment=hung-sync"},
+    {"cut_off_leader_stays", "a leader whose entries are lost keeps leading", Finder::kCluster, 10,
+     "no healthy member leads", "gray=1 course=leader in-meta=0 ailment=large-lost"},
+    {"delay_ignores_reads", "a leader whose table reads hang keeps leading", Finder::kCluster, 10,
+     "no healthy member leads", "gray=1 course=leader in-meta=0 ailment=hung-reads"},
+    {"delay_ignores_ticks", "a leader that waits for a CPU keeps leading", Finder::kCluster, 10,
+     "no healthy member leads", "gray=1 course=leader in-meta=0 ailment=starved"},
+    {"sick_member_succeeds", "a planned transfer goes to a stuck member", Finder::kCluster, 10,
+     "a sick member became leader", "gray=1 course=follower ailment=hung-apply"},
+    {"sick_member_campaigns_early", "a leader that was cut off wins again", Finder::kCluster, 10,
+     "no healthy member leads", "gray=1 course=leader in-meta=0 ailment=large-lost"},
+    {"yield_is_forgotten", "load that follows the leader moves it for ever", Finder::kCluster, 10,
+     "the leader changes .* times", "gray=1 course=follows"},
+    {"slow_ignores_peers", "a slow leader yields to an equally slow member", Finder::kCluster, 10,
+     "no member is better", "gray=1 course=all in-meta=0 servers=3 sick-delay=300ms"},
+    {"stall_ignores_peers", "a stalled leader steps down although all disks stall",
+     Finder::kCluster, 10, "no member is better",
+     "gray=1 course=all in-meta=0 servers=3 sick-delay=1200ms"},
+    {"vote_sync_is_timed", "a candidate times out while it syncs its vote", Finder::kCluster, 10,
+     "terms to elect itself", "gray=1 course=all in-meta=0 servers=1 sick-delay=1200ms"},
+    {"election_timeout_is_fixed", "slow disks make elections endless", Finder::kCluster, 10,
+     "no leader is elected", "gray=1 course=all in-meta=0 servers=3 sick-delay=1200ms"},
+    {"late_clock_sample_counts", "a starved leader takes old samples of its peers' clocks as fresh",
+     Finder::kNodeTest, 1, "RaftNodeHealth.ClockSamplesThatWaitedThroughAPauseAreDropped"},
+
+    // Turns at the proxy.
+    {"line_is_unbounded", "every command enters the queue at once", Finder::kCluster, 10,
+     "overload outlasts its cause", "gray=1 course=storm"},
+    {"line_is_shared", "one group's full queue stops all clients", Finder::kCluster, 10,
+     "a dead group delays", "gray=1 course=dead-group"},
+    {"oldest_turn_first", "clients are served just as they give up", Finder::kCluster, 10,
+     "overload outlasts its cause|only for clients that have left", "gray=1 course=overload"},
+    {"newest_turn_only", "a client that waits long never gets a turn", Finder::kCluster, 10,
+     "a patient client starves", "gray=1 course=overload"},
+    {"retry_passes_closed", "a retry overtakes the write that its client gave up", Finder::kCluster,
+     10, "ran after its retry", "gray=1 course=storm"},
+    {"closed_waiter_is_served", "turns go to clients that gave up long ago", Finder::kCluster, 10,
+     "overload outlasts its cause", "gray=1 course=storm"},
 };
 
 }  // namespace kdb::sim
