@@ -6,7 +6,6 @@
 #include <map>
 #include <string>
 
-#include "operator/tasks/rollouts.h"
 #include "operator/tasks/tasks.h"
 
 namespace kdb::tasks {
@@ -58,13 +57,11 @@ const Server* BestNewLeader(const Scope& scope) {
 }  // namespace
 
 Outcome BalanceLeaders(Scope& scope) {
-  if (!scope.cluster.balance_leaders || scope.members_move) return Done();
+  if (!scope.cluster.balance_leaders) return Done();
   if (scope.now - scope.memory.last_transfer < kBetweenTransfers) return Done();
-  if (!scope.catalog->moves().empty() || scope.catalog->plan_due() || scope.list_changed) {
-    return Done();
-  }
+  if (scope.activities.Blocker(Activity::kLeaderBalancing) != nullptr) return Done();
   const Server* target = BestNewLeader(scope);
-  if (target == nullptr || PendingRestart(scope)) return Done();
+  if (target == nullptr) return Done();
   scope.memory.last_transfer = scope.now;
   absl::Status status = scope.database.TransferLeader(target->gid, target->status->member_id());
   if (!status.ok()) return Retry("BalancingLeaders", status);

@@ -82,7 +82,7 @@ void Replica::OnDisk(const raftnode::DiskStatus& disk) {
 
 void Replica::OnSickness(const raft::Vitals& vitals) {
   if (vitals.sickness == raft::Sickness::kNone)
-    return env_.logger->info("this member is healthy again");
+    return env_.logger->info("this member is no longer sick");
   env_.logger->warn("this member is {}: {}", raft::NameOf(vitals.sickness),
                     raft::SicknessReason(vitals));
 }

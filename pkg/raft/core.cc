@@ -70,6 +70,7 @@ void Core::TickHealth() {
     facts.replicated = tracker_.CommittedIndex();
     facts.could_commit =
         log_.commit() < log_.last() && tracker_.QuorumWithout(config_.id, could_store);
+    facts.uncommitted_bytes = uncommitted_.bytes();
     facts.has_committed = log_.commit() > term_start_;
   }
   health_.Tick(time_, facts);
@@ -217,6 +218,10 @@ void Core::Dispatch(Message m) {
   if (role_ != Role::kLeader || from == nullptr) return;
   from->cordoned = m.cordoned;
   from->disk_full = m.disk_full;
+  if (m.vitals) {
+    from->vitals = m.vitals;
+    from->vitals_at = now_;
+  }
   if (m.type == MessageType::kAppendReply) {
     HandleAppendReply(m, *from);
   } else {

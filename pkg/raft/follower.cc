@@ -67,6 +67,8 @@ void Core::HandleAppend(Message m) {
 void Core::ReplyAppended(NodeId to, Index index) {
   Message reply = To(to, MessageType::kAppendReply);
   reply.index = index;
+  // A new leader may hand over before its first heartbeat.
+  if (health_.vitals().sickness == Sickness::kStuck) reply.vitals = health_.vitals();
   outbox_.Send(std::move(reply));
 }
 

@@ -15,10 +15,11 @@ constexpr Micros kSlowAfter = 5;
 constexpr Micros kStuckAfter = 3;
 constexpr Micros kCutOffAfter = 5;
 constexpr Micros kLoadRuledOutAfter = 15;
-// In fractions of a unit.
-constexpr Micros kHarmlessDelayDivisor = 10;
-constexpr Micros kQuickDelayDivisor = 2;
+constexpr Micros kQuickBelow = 2;
+constexpr Micros kHangsAfter = 4;
 
+constexpr Micros kHarmlessDelayDivisor = 10;  // of a unit
+constexpr size_t kSlowestLink = 4 << 20;      // bytes per unit
 constexpr uint64_t kFarSlower = 5;
 constexpr int kMostCutOffDoublings = 6;
 // A follower cannot test whether its entries would arrive, so the state expires.
@@ -71,6 +72,7 @@ void Health::WatchCommit(Micros passed, const Facts& facts) {
   if (moved || !facts.leads) {
     uncommitted_for_ = 0;
   } else if (facts.could_commit) {
+    if (uncommitted_for_ == 0) sending_time_ = unit_ * facts.uncommitted_bytes / kSlowestLink;
     uncommitted_for_ += passed;
   }
   if (facts.has_committed) {
@@ -103,7 +105,8 @@ Sickness Health::Verdict(const Facts& facts) const {
 
 void Health::NoteYield() {
   yielded_until_ = now_ + kYieldLasts;
-  vitals_.yielded_ms = std::max(vitals_.yielded_ms, slow_ ? vitals_.delay.ms : kLeastYieldMs);
+  const bool may_be_load = slow_ && MicrosOf(vitals_.delay) < kHangsAfter * unit_;
+  vitals_.yielded_ms = std::max(vitals_.yielded_ms, may_be_load ? vitals_.delay.ms : kLeastYieldMs);
   if (!IsCutOff()) return;
   cut_offs_ = std::min(cut_offs_ + 1, kMostCutOffDoublings);
   cut_off_until_ = now_ + kCutOffLasts;
@@ -120,7 +123,7 @@ bool Health::ShouldYieldTo(const Vitals& peer) const {
 bool Health::IsStuck() const { return behind_for_ >= kStuckAfter * unit_; }
 
 bool Health::IsCutOff() const {
-  return uncommitted_for_ >= (kCutOffAfter * unit_ << cut_offs_) &&
+  return uncommitted_for_ >= (kCutOffAfter * unit_ << cut_offs_) + sending_time_ &&
          !KDB_MUTANT(cut_off_leader_stays);
 }
 
@@ -129,7 +132,8 @@ bool Health::IsFarSlowerThan(uint32_t peer_ms) const {
 }
 
 bool Health::IsQuick(const Vitals& peer) const {
-  return MicrosOf(peer.delay) < unit_ / kQuickDelayDivisor;
+  const bool only_reads = peer.delay.cause == Delay::kRead && peer.sickness != Sickness::kStalled;
+  return only_reads || MicrosOf(peer.delay) < kQuickBelow * unit_;
 }
 
 std::string_view NameOf(Sickness sickness) {

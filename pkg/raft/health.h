@@ -23,7 +23,8 @@ class Health {
     bool could_apply = false;  // committed entries wait, and the disk has room
     Vitals best = kNoPeer;     // the highest index and the lowest delay of the peers
     // The rest is set only on a leader.
-    Index replicated = 0;        // a majority has the log up to here
+    Index replicated = 0;  // a majority has the log up to here
+    size_t uncommitted_bytes = 0;
     bool could_commit = false;   // entries wait, and a majority of followers IsQuick
     bool has_committed = false;  // a proposal of this term
   };
@@ -41,6 +42,7 @@ class Health {
   // Whether this leader has waited too long for a commit.
   bool IsCutOff() const;
   bool IsFarSlowerThan(uint32_t peer_ms) const;
+  // Whether the peer would store entries well before a leader counts as cut off.
   bool IsQuick(const Vitals& peer) const;
 
  private:
@@ -64,7 +66,8 @@ class Health {
 
   Index replicated_ = 0;
   Micros uncommitted_for_ = 0;
-  int cut_offs_ = 0;  // since the last commit as a leader
+  Micros sending_time_ = 0;  // of the bytes that were uncommitted when the wait began
+  int cut_offs_ = 0;         // since the last commit as a leader
   Micros cut_off_until_ = 0;
 
   Micros yielded_until_ = 0;

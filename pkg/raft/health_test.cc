@@ -98,5 +98,24 @@ TEST_F(HealthTest, TheWaitForACommitDoublesUntilOneSucceeds) {
   EXPECT_EQ(After(60'000), Sickness::kNone);
 }
 
+TEST_F(HealthTest, ALargeEntryGetsMoreTime) {
+  facts_.could_commit = true;
+  facts_.uncommitted_bytes = 32 << 20;
+  After(12'950);
+  EXPECT_FALSE(health_.IsCutOff());
+  facts_.uncommitted_bytes = 64 << 20;
+  After(50);
+  EXPECT_TRUE(health_.IsCutOff());
+}
+
+TEST_F(HealthTest, AHungReadIsNeitherLoadNorASlowLog) {
+  facts_.delay = {5000, Delay::kRead};
+  After(5000);
+  health_.NoteYield();
+  EXPECT_EQ(health_.vitals().yielded_ms, 1u);
+  EXPECT_TRUE(health_.IsQuick(health_.vitals()));
+  EXPECT_FALSE(health_.IsQuick({.delay = {5000, Delay::kSync}}));
+}
+
 }  // namespace
 }  // namespace kdb::raft

@@ -174,10 +174,6 @@ void Core::HandleAppendReply(const Message& m, Progress& from) {
 void Core::HandleHeartbeatReply(const Message& m, Progress& from) {
   if (m.index < m.hint_index) from.Suspect(m.index);
   from.unfit = m.reject;
-  if (m.vitals) {
-    from.vitals = m.vitals;
-    from.vitals_at = now_;
-  }
   from.HeartbeatAcked(m.context);
   CountPromise(m, from);
   ConfirmReads();

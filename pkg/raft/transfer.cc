@@ -107,11 +107,12 @@ Vitals Core::BestBeside(NodeId member) const {
   return best;
 }
 
-// A follower without vitals runs an older release, and counts as quicker.
+// A follower that has acknowledged entries without vitals runs an older release, and counts as
+// quicker.
 bool Core::MaybeStepDown() {
   const auto quicker = [this](const Progress& p) {
-    return !p.vitals || health_.IsFarSlowerThan(p.vitals->delay.ms) ||
-           KDB_MUTANT(stall_ignores_peers);
+    if (!p.vitals) return p.match() != 0;
+    return health_.IsFarSlowerThan(p.vitals->delay.ms) || KDB_MUTANT(stall_ignores_peers);
   };
   const bool stalled = stalled_ && !KDB_MUTANT(stalled_leader_stays) &&
                        (disk_full_ || tracker_.QuorumWithout(config_.id, quicker));

@@ -106,6 +106,15 @@ TEST_F(RaftNodeHealth, AStuckLeaderYields) {
   ExpectYield(4s, Sickness::kStuck);
 }
 
+TEST_F(RaftNodeHealth, ALeaderWithoutRoomDoesNotHandBackToAStuckMember) {
+  first_.apply_executor->Pause();
+  Write(1s);
+  second_.FillDisk(95);
+  third_.FillDisk(95);
+  Write(30s);
+  EXPECT_EQ(Elections(), 1u);
+}
+
 TEST_F(RaftNodeHealth, AStalledLeaderStepsDown) {
   first_.log_executor->Pause();
   ExpectYield(3s, Sickness::kStalled);
