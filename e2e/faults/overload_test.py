@@ -13,7 +13,8 @@ from e2e.harness.two_groups import OK, expect
 
 MEMORY_MIB = 128
 LOADERS, COMMANDS, VALUE = 8, 1000, b"v" * 8000  # four times max-queued
-LEAVERS = 10_000
+LEAVERS = {500: 8000, 20_000: 2000}  # clients by the size of their value; they exceed max-clients, and then max-input-total
+DROPPED = "kdb_proxy_dropped_commands_total"
 STALLED, HEALTHY = key_in_slot(0, "stalled"), key_in_slot(1023, "healthy")
 
 
@@ -46,25 +47,25 @@ def bulk_loaders(cluster, proxy):
             expect("a loader's replies", replies, [b":%d" % (n + 1) for n in range(COMMANDS)])
 
 
-def send_and_leave(cluster, key, count):
+def send_and_leave(cluster, key, count, size):
     for number in range(count):
         with cluster.client() as client:
             if number % 100 == 0:  # also keeps the listener's backlog short
                 expect("a new client", client.run("PING"), b"+PONG")
-            client.send(command("RPUSH", key, b"%500d" % number))
+            client.send(command("RPUSH", key, b"v" * size))
 
 
 def leavers(cluster, proxy):
     with cluster.client() as client:
-        send_and_leave(cluster, "unhindered", 300)
+        send_and_leave(cluster, "unhindered", 300, 10)
         wait_for("the commands of clients that have left", lambda: client.run("LLEN", "unhindered") == b":300", 30)
         with stalled_group(cluster):
-            send_and_leave(cluster, STALLED, LEAVERS)
-        wait_for("an empty line", lambda: proxy.metric("kdb_proxy_clients_in_line") == 0, 30)
-        dropped = int(proxy.metric("kdb_proxy_dropped_commands_total"))
-        cluster.test.add(dropped=dropped)
-        wait_for("each command that was not dropped", lambda: client.run("LLEN", STALLED) == b":%d" % (LEAVERS - dropped), 30, step=0.1)
-        expect("different elements", len(set(client.run("LRANGE", STALLED, 0, -1))), LEAVERS - dropped)
+            for size, count in LEAVERS.items():
+                send_and_leave(cluster, STALLED, count, size)
+        wait_for("each command to run or to count as dropped",
+                 lambda: int(client.run("LLEN", STALLED)[1:]) + proxy.metric(DROPPED) == sum(LEAVERS.values()), 30, step=0.1)
+        expect("clients in line", proxy.metric("kdb_proxy_clients_in_line"), 0)
+        expect("commands were dropped", proxy.metric(DROPPED) > 0, True)
 
 
 def overload(test):

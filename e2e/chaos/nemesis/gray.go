@@ -63,7 +63,9 @@ func (n *Nemesis) Gray(ctx context.Context, due int) error {
 func (n *Nemesis) gray(ctx context.Context, gray grayFault) error {
 	cluster.Sleep(ctx, GrayCalm)
 	started, ok := n.inject(ctx, awaitingLeader(ctx, gray.maker)(n.env), GrayHold, true)
-	if !ok {
+	if !ok && ctx.Err() != nil {
+		return ctx.Err()
+	} else if !ok {
 		return errors.New("a gray fault could not be injected")
 	}
 	started.event.Gray = true

@@ -34,7 +34,7 @@ func rateTarget(e nemesis.Event, load *workload.Load) Target {
 	for from := e.From + grayGrace; from < e.From+nemesis.GrayHold; from += grayWindow {
 		if load.Stalls.Within(from, from+grayWindow) < time.Second {
 			lowest = math.Min(lowest, load.Acks.Rate(e.Groups[0], from, from+grayWindow))
-			target.Found, target.Met = fmt.Sprintf("%.0f of %.0f a second", lowest, usual), lowest > 0 && lowest >= usual/2
+			target.Found, target.Met = fmt.Sprintf("%.0f of %.0f a second", lowest, usual), usual > 0 && lowest >= usual/2
 		}
 	}
 	return target
