@@ -53,7 +53,7 @@ void Health::WatchDelay(Micros passed, const Facts& facts) {
   } else {
     slow_for_ -= std::min(slow_for_, passed);
   }
-  slow_ = slow_ ? slow_for_ > 0 : slow_for_ == limit;
+  slow_ = slow_ || KDB_MUTANT(noise_is_slowness) ? slow_for_ > 0 : slow_for_ == limit;
 }
 
 // A long script stops the members at slightly different indexes. So a member that stands still
@@ -108,7 +108,7 @@ void Health::NoteYield() {
   const bool may_be_load = slow_ && MicrosOf(vitals_.delay) < kHangsAfter * unit_;
   vitals_.yielded_ms = std::max(vitals_.yielded_ms, may_be_load ? vitals_.delay.ms : kLeastYieldMs);
   if (!IsCutOff()) return;
-  cut_offs_ = std::min(cut_offs_ + 1, kMostCutOffDoublings);
+  if (cut_offs_ < kMostCutOffDoublings && !KDB_MUTANT(cut_off_limit_is_fixed)) ++cut_offs_;
   cut_off_until_ = now_ + kCutOffLasts;
 }
 

@@ -50,6 +50,7 @@ void RaftStreams::Send(std::vector<raft::Message> messages) {
     const auto has_data = [](const raft::Entry& entry) { return !entry.data.view().empty(); };
     if (world_.lose_entries.contains(endpoint_) && std::ranges::any_of(m.entries, has_data))
       continue;
+    if (world_.scenario.lasting.course == Course::kOldPeers) m.vitals.reset();
     auto it = lanes_.find(m.to);
     if (it == lanes_.end()) continue;
     const std::shared_ptr<Lane>& lane = it->second;

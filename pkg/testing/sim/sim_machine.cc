@@ -52,6 +52,7 @@ void SimMachine::SetDiskLatency(testing::SimLoop::Duration min, testing::SimLoop
 
 void SimMachine::SetNormalDiskLatency() { SetDiskLatency(microseconds(200), milliseconds(2)); }
 
+// The log writer posts one task at a time, so a change of sync_time cannot reorder its tasks.
 void SimMachine::LogRole::Post(Task task) {
   if (sync_time.count() == 0) return thread->Post(std::move(task));
   thread->PostAfter(sync_time, std::move(task));

@@ -39,8 +39,10 @@ SickMembers::SickMembers(World& world, Cluster& cluster, const OpLog& log,
       term_(NewestTerm()) {}
 
 void SickMembers::Run() {
+  if (!world_.Require(leader_ != nullptr, "a healthy group has no leader")) return;
   RunCourse();
   ward_.SetAllSick(false);
+  for (const auto& server : group_.servers()) server->Start();
   for (const auto& copy : copies_) copy->Dismantle();
 }
 
@@ -49,6 +51,13 @@ void SickMembers::RunCourse() {
     case Course::kTwo:
       ward_.SetSick(AnyFollower(), true);
       return RunSickLeader();
+    case Course::kOneDown:
+      AnyFollower().Stop(End::kPowerOff);
+      return RunSickLeader();
+    case Course::kOldPeers:
+      ward_.SetSick(*leader_, true);
+      CheckServes(kSteadyTime);
+      return CheckChanges(options_.ailment == Ailment::kHungSync ? 1 : 0);
     case Course::kFollower:
       return RunSickFollower();
     case Course::kAll:
@@ -111,7 +120,7 @@ void SickMembers::RunAllSick() {
   CheckSteady();
 }
 
-// Look moves the sickness.
+// Look() makes each new leader sick.
 void SickMembers::RunFollowing() {
   ward_.SetSick(*leader_, true);
   const int tour = static_cast<int>(group_.servers().size()) - 1;

@@ -62,6 +62,8 @@ const char* UnitTestProgram(Finder finder) {
       return KDB_MEMBER_TEST;
     case Finder::kNetTest:
       return KDB_NET_TEST;
+    case Finder::kRaftTest:
+      return KDB_RAFT_TEST;
     case Finder::kNodeTest:
       return KDB_TESTING_TEST;
     default:

@@ -16,6 +16,7 @@ enum class Finder {
   kServerTest,
   kMemberTest,
   kNetTest,
+  kRaftTest,
   kNodeTest,  // pkg/testing/raftnode_*_test.cc
 };
 
@@ -399,6 +400,8 @@ inline constexpr Mutant kMutants[] = {
      "no healthy member leads", "gray=1 course=leader in-meta=0 ailment=hung-sync"},
     {"cut_off_leader_stays", "a leader whose entries are lost keeps leading", Finder::kCluster, 10,
      "no healthy member leads", "gray=1 course=leader in-meta=0 ailment=large-lost"},
+    {"cut_off_limit_is_fixed", "no leader lasts long enough to commit over a very slow link",
+     Finder::kRaftTest, 1, "HealthTest.TheWaitForACommitDoublesUntilOneSucceeds"},
     {"delay_ignores_reads", "a leader whose table reads hang keeps leading", Finder::kCluster, 10,
      "no healthy member leads", "gray=1 course=leader in-meta=0 ailment=hung-reads"},
     {"delay_ignores_ticks", "a leader that waits for a CPU keeps leading", Finder::kCluster, 10,
@@ -407,8 +410,10 @@ inline constexpr Mutant kMutants[] = {
      "a sick member became leader", "gray=1 course=follower ailment=hung-apply"},
     {"sick_member_campaigns_early", "a leader that was cut off wins again", Finder::kCluster, 10,
      "no healthy member leads", "gray=1 course=leader in-meta=0 ailment=large-lost"},
-    {"yield_is_forgotten", "load that follows the leader moves it for ever", Finder::kCluster, 10,
+    {"yield_is_forgotten", "load that follows the leader moves it forever", Finder::kCluster, 10,
      "the leader changes .* times", "gray=1 course=follows"},
+    {"noise_is_slowness", "a leader yields after one slow sync", Finder::kCluster, 10,
+     "the leader changes .* times", "gray=1 course=noise"},
     {"slow_ignores_peers", "a slow leader yields to an equally slow member", Finder::kCluster, 10,
      "no member is better", "gray=1 course=all in-meta=0 servers=3 sick-delay=300ms"},
     {"stall_ignores_peers", "a stalled leader steps down although all disks stall",
