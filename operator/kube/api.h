@@ -111,6 +111,12 @@ class Api {
   virtual absl::Status Evict(const std::string& ns, const std::string& name,
                              const std::string& uid) = 0;
 
+  // Dry runs. They pass validation and admission, and change nothing.
+  virtual absl::Status TryApply(const Kind& kind, const Json& object) = 0;
+  // Admission comes first, so ALREADY_EXISTS means that the object is acceptable.
+  virtual absl::Status TryCreate(const Kind& kind, const Json& object) = 0;
+  virtual absl::Status TryEvict(const std::string& ns, const std::string& name) = 0;
+
   // Ends the calls under way and all later ones.
   virtual void Stop() = 0;
 };

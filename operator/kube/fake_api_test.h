@@ -120,11 +120,31 @@ class FakeApi final : public Api {
   }
   absl::Status Evict(const std::string& ns, const std::string& name,
                      const std::string& uid) override {
-    if (!evictions.ok()) return evictions;
-    if (!may_evict(name)) return absl::ResourceExhaustedError("it would violate the budget");
+    KDB_RETURN_IF_ERROR(TryEvict(ns, name));
     absl::Status status = Delete(kPod, ns, name, {.uid = uid});
     if (status.ok()) deletions.back() += " evict";
     return status;
+  }
+  absl::Status TryApply(const Kind& kind, const Json& object) override {
+    KDB_RETURN_IF_ERROR(Refusal(kind, object));
+    const Key key = KeyOf(kind, object);
+    const Json before = objects_.contains(key) ? objects_.at(key) : Json();
+    Json next = before;
+    if (!next.is_null() && applied_.contains(key)) Withdraw(applied_.at(key), object, &next);
+    next.merge_patch(object);
+    return admit(kind, before, next);
+  }
+  absl::Status TryCreate(const Kind& kind, const Json& object) override {
+    KDB_RETURN_IF_ERROR(Refusal(kind, object));
+    Json next = object;
+    KDB_RETURN_IF_ERROR(admit(kind, Json(), next));
+    return objects_.contains(KeyOf(kind, object)) ? absl::AlreadyExistsError("it exists")
+                                                  : absl::OkStatus();
+  }
+  absl::Status TryEvict(const std::string&, const std::string& name) override {
+    if (!evictions.ok()) return evictions;
+    if (!may_evict(name)) return absl::ResourceExhaustedError("it would violate the budget");
+    return absl::OkStatus();
   }
   void Stop() override {}
 

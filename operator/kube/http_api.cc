@@ -43,6 +43,12 @@ std::string QueryOf(const Selection& selection) {
                      UrlEncoded(selection.fields));
 }
 
+Json EvictionOf(const std::string& ns, const std::string& name) {
+  return {{"apiVersion", "policy/v1"},
+          {"kind", "Eviction"},
+          {"metadata", {{"name", name}, {"namespace", ns}}}};
+}
+
 absl::StatusCode CodeOf(long http, const Json& answer) {
   switch (http) {
     case 404:
@@ -189,11 +195,26 @@ absl::Status HttpApi::Delete(const Kind& kind, const std::string& ns, const std:
 
 absl::Status HttpApi::Evict(const std::string& ns, const std::string& name,
                             const std::string& uid) {
-  const Json eviction{{"apiVersion", "policy/v1"},
-                      {"kind", "Eviction"},
-                      {"metadata", {{"name", name}, {"namespace", ns}}},
-                      {"deleteOptions", {{"preconditions", {{"uid", uid}}}}}};
+  Json eviction = EvictionOf(ns, name);
+  eviction["deleteOptions"]["preconditions"]["uid"] = uid;
   return Call("POST", PathOf(kPod, ns, name) + "/eviction", eviction, kJson).status();
+}
+
+absl::Status HttpApi::TryApply(const Kind& kind, const Json& object) {
+  const std::string path = fmt::format("{}?{}&force=true&dryRun=All",
+                                       PathOf(kind, NamespaceOf(object), NameOf(object)), kManager);
+  return Call("PATCH", path, object, kApplyPatch).status();
+}
+
+absl::Status HttpApi::TryCreate(const Kind& kind, const Json& object) {
+  const std::string path =
+      fmt::format("{}?{}&dryRun=All", PathOf(kind, NamespaceOf(object)), kManager);
+  return Call("POST", path, object, kJson).status();
+}
+
+absl::Status HttpApi::TryEvict(const std::string& ns, const std::string& name) {
+  const std::string path = PathOf(kPod, ns, name) + "/eviction?dryRun=All";
+  return Call("POST", path, EvictionOf(ns, name), kJson).status();
 }
 
 absl::StatusOr<bool> HttpApi::Serves(const std::string& group_version) {

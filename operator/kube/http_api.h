@@ -47,6 +47,9 @@ class HttpApi final : public Api {
                       const Deletion& how) override;
   absl::Status Evict(const std::string& ns, const std::string& name,
                      const std::string& uid) override;
+  absl::Status TryApply(const Kind& kind, const Json& object) override;
+  absl::Status TryCreate(const Kind& kind, const Json& object) override;
+  absl::Status TryEvict(const std::string& ns, const std::string& name) override;
   void Stop() override { stopping_ = true; }
 
   // Tells whether the API server has an API group, such as "apps/v1".

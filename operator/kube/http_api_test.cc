@@ -136,6 +136,16 @@ TEST(HttpApiTest, ARefusedEvictionHasThePauseThatTheServerAsksFor) {
                                 HasSubstr(R"("preconditions":{"uid":"uid-1"})"))));
 }
 
+TEST(HttpApiTest, DryRunsSaySo) {
+  Server server({Answer(200, "{}"), Answer(200, "{}"), Answer(200, "{}")});
+  HttpApi api({.url = server.url()});
+  const Json object{{"metadata", {{"name", "x"}, {"namespace", "ns"}}}};
+  EXPECT_TRUE(api.TryApply(kStatefulSet, object).ok());
+  EXPECT_TRUE(api.TryCreate(kStatefulSet, object).ok());
+  EXPECT_TRUE(api.TryEvict("ns", "x").ok());
+  EXPECT_THAT(server.requests(), ::testing::Each(HasSubstr("dryRun=All HTTP")));
+}
+
 TEST(HttpApiTest, AsksForOnePage) {
   Server server({Answer(200, "{}")});
   HttpApi api({.url = server.url()});
