@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <string>
+#include <vector>
 
 #include "operator/controller/scaling_fixture_test.h"
 
@@ -22,6 +23,14 @@ class BadDaysFixture : public ScalingFixture {
   void PassAfter(std::chrono::seconds time) {
     clock_.now += time;
     Pass();
+  }
+  std::vector<std::string> DeletedClaims() const {
+    std::vector<std::string> claims;
+    for (const std::string& deletion : api_.deletions) {
+      const size_t data = deletion.find("/data-");
+      if (data != deletion.npos) claims.push_back(deletion.substr(data + 6));
+    }
+    return claims;
   }
   shardpb::StatusReply& ServerIn(const std::string& pod) {
     return servers_.servers.at(AddressOf(pod));

@@ -12,6 +12,7 @@
 
 #include "operator/controller/time_text.h"
 #include "operator/kube/fake_api_test.h"
+#include "operator/resources/names.h"
 #include "operator/tasks/fake_database_test.h"
 #include "pkg/base/clock.h"
 
@@ -59,6 +60,7 @@ class FakeKubernetes {
     for (const std::string& name : api_.NamesOf(kube::kDeployment)) {
       RunProxies(Get(kube::kDeployment, name));
     }
+    for (const std::string& name : api_.NamesOf(kube::kJob)) RunPlaceholder(Get(kube::kJob, name));
     for (const std::string& name : api_.NamesOf(kube::kVolumeClaim)) {
       const Json claim = Get(kube::kVolumeClaim, name);
       if (!resizes_ || kube::TextAt(claim, "/spec/volumeName").empty()) continue;
@@ -96,8 +98,9 @@ class FakeKubernetes {
   kube::FakeApi api_;
   PassingClock clock_;
   std::map<std::string, tasks::FakeServers> all_servers_;  // by cluster
-  std::set<std::string> unschedulable_;  // StatefulSets whose new pods fit on no node
-  std::set<std::string> unobserved_;     // StatefulSets whose status lags
+  std::set<std::string> unschedulable_;                    // owners whose new pods fit on no node
+  std::set<std::string> podless_;                          // owners whose new pods are refused
+  std::set<std::string> unobserved_;                       // StatefulSets whose status lags
   int old_proxies_ = 0;
   bool resizes_ = true;                                     // volumes grow as their claims ask
   std::function<void(Json& pod)> on_start_ = [](Json&) {};  // may change a new pod's status
@@ -137,6 +140,7 @@ class FakeKubernetes {
 
   // An empty node: the pod fits nowhere.
   void MakePod(const Json& owner, const std::string& name, const std::string& node) {
+    if (podless_.contains(kube::NameOf(owner))) return;
     Json pod = owner["spec"]["template"];
     pod["metadata"].update({{"name", name},
                             {"namespace", "shop"},
@@ -188,6 +192,16 @@ class FakeKubernetes {
     const std::string node = volume.ok() ? kube::TextAt(*volume, kVolumeNode) : NodeFor(ordinal);
     if (!volume.ok()) Provision(claim, pod, node);
     MakePod(set, pod, IsUp(node) ? node : "");
+  }
+
+  void RunPlaceholder(Json job) {
+    const std::string name = kube::NameOf(job), pod = name + "-" + kube::UidOf(job);
+    if (!resources::IsPlaceholder(job) || Has(kube::kPod, pod) || podless_.contains(name)) return;
+    Patch(kube::kJob, name,
+          {{"metadata", {{"creationTimestamp", Timestamp(clock_.WallMillis())}}}});
+    job["spec"]["template"]["metadata"]["ownerReferences"][0] = {{"name", name},
+                                                                 {"uid", kube::UidOf(job)}};
+    MakePod(job, pod, unschedulable_.contains(name) ? "" : NodeFor(kNodes - 1));
   }
 
   void RunProxies(const Json& deployment) {

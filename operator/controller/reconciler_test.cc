@@ -202,14 +202,7 @@ TEST_F(IdentityTest, DeletesAllDataWhenThatIsAskedFor) {
   EXPECT_THAT(api_.NamesOf(kube::kCluster), IsEmpty());
 }
 
-class MembersTest : public ReconcilerFixture {
- protected:
-  void SetRevisions(const std::string& set, const std::string& revision) {
-    const Json generation = (*api_.Get(kube::kStatefulSet, "shop", set))["metadata"]["generation"];
-    Patch(kube::kStatefulSet, set,
-          {{"status", {{"updateRevision", revision}, {"observedGeneration", generation}}}});
-  }
-};
+class MembersTest : public ReconcilerFixture {};
 
 TEST_F(MembersTest, AServerThatLostItsVolumeTakesItsOwnPlace) {
   CreateCluster();
@@ -250,11 +243,9 @@ TEST_F(MembersTest, AClusterThatIsMadeAnewWithFewerReplicasShrinks) {
 TEST_F(MembersTest, ServersRestartOneByOneAndHandOverFirst) {
   CreateCluster();
   Settle();
-  for (int i = 0; i < 3; ++i) {
-    Patch(kube::kPod, fmt::format("my-shard-1-{}", i),
-          {{"metadata", {{"labels", {{"controller-revision-hash", "old"}}}}}});
-  }
-  SetRevisions("my-shard-1", "new");
+  Patch(kube::kStatefulSet, "my-shard-1", Json::parse(R"({"spec": {"template": {"metadata": {
+      "annotations": {"kubectl.kubernetes.io/restartedAt": "now"}}}}})"));
+  RunPods();
   servers_.calls.clear();
   Pass();
   EXPECT_THAT(api_.NamesOf(kube::kPod), Not(Contains("my-shard-1-1")));

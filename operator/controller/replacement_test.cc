@@ -17,14 +17,6 @@ using ::testing::Not;
 
 class ReplacementTest : public BadDaysFixture {
  protected:
-  std::vector<std::string> DeletedClaims() const {
-    std::vector<std::string> claims;
-    for (const std::string& deletion : api_.deletions) {
-      const size_t data = deletion.find("/data-");
-      if (data != deletion.npos) claims.push_back(deletion.substr(data + 6));
-    }
-    return claims;
-  }
   void ExpectNoMajority(const std::string& words) {
     Pass();
     EXPECT_EQ(Condition("Ready"), "False NoMajority");
@@ -44,10 +36,14 @@ TEST_F(ReplacementTest, PodsOfALostNodeAreReplacedAfterTheDelay) {
   EXPECT_EQ(Condition("FaultTolerant"), "False MembersUnavailable");
   EXPECT_EQ(Condition("Stalled"), "False NoFailure");
   PassAfter(seconds(1));
+  EXPECT_THAT(api_.deletions, ElementsAre("pods/my-proxy-1 force"));
+  api_.deletions.clear();
+  Rounds(2);
   EXPECT_THAT(api_.deletions,
-              ElementsAre("pods/my-proxy-1 force", "persistentvolumeclaims/data-my-meta-1",
-                          "pods/my-meta-1 force", "persistentvolumeclaims/data-my-shard-1-1",
-                          "pods/my-shard-1-1 force"));
+              ElementsAre("persistentvolumeclaims/data-my-meta-1", "jobs/my-placeholder-0",
+                          HasSubstr("pods/my-placeholder-0"), "pods/my-meta-1 force",
+                          "persistentvolumeclaims/data-my-shard-1-1", "jobs/my-placeholder-1",
+                          HasSubstr("pods/my-placeholder-1"), "pods/my-shard-1-1 force"));
   Converge();
   EXPECT_THAT(servers_.calls, ElementsAre("replace 0 2 " + AddressOf("my-meta-1"),
                                           "replace 1 2 " + AddressOf("my-shard-1-1")));
@@ -77,7 +73,7 @@ TEST_F(ReplacementTest, AVolumeOnADeletedNodeIsGivenUp) {
   RunPods();
   PassAfter(seconds(29));
   EXPECT_THAT(DeletedClaims(), IsEmpty());
-  PassAfter(seconds(1));
+  Rounds(2);
   EXPECT_THAT(DeletedClaims(), ElementsAre("my-shard-1-2"));
 }
 
@@ -188,8 +184,10 @@ TEST_F(ReplacementTest, OneMemberOfAGroupAtATime) {
   clock_.now += seconds(600);
   unschedulable_ = {"my-shard-1"};
   for (int i = 0; i < 3; ++i) {
+    Rounds(2);
     Restart();
-    Rounds(1);
+    Pass();
+    clock_.now += seconds(600);
   }
   EXPECT_THAT(DeletedClaims(), ElementsAre("my-shard-1-3"));
   unschedulable_.clear();
@@ -249,7 +247,6 @@ TEST_F(ReplacementTest, ARollSparesAPodWhoseClaimWasDeletedAMomentAgo) {
   Patch(kube::kVolumeClaim, "data-my-shard-1-0",
         {{"metadata", {{"finalizers", {"kubernetes.io/pvc-protection"}}}}});
   PatchSpec(kNewSettings);
-  Rounds(1);
   api_.Sync(store_);
   Delete(kube::kVolumeClaim, "data-my-shard-1-0");
   reconciler_->Run({"shop", "my"});
@@ -278,7 +275,7 @@ TEST_F(ReplacementTest, ALostMemberGoesBeforeAQuarantinedOneThatVotes) {
   PassAfter(seconds(599));
   EXPECT_THAT(DeletedClaims(), IsEmpty());
   EXPECT_EQ(Condition("Stalled"), "False NoFailure");
-  PassAfter(seconds(1));
+  Rounds(2);
   EXPECT_THAT(DeletedClaims(), ElementsAre("my-shard-1-1"));
 }
 

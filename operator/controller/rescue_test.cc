@@ -166,7 +166,7 @@ TEST_F(RescueTest, ANewGroupThatFitsOnNoNodeIsReportedAndGetsACorrectedTemplate)
   LoseTwoVolumes(2);
   Accept();
   Rounds(3);
-  PassAfter(std::chrono::minutes(2));
+  PassAfter(std::chrono::minutes(10));
   EXPECT_EQ(Condition("Stalled"), "True Unschedulable");
   EXPECT_THAT(Message("Ready"), HasSubstr("my-shard-3-0 cannot be scheduled"));
   unschedulable_.clear();

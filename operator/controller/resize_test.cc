@@ -112,6 +112,18 @@ TEST_F(ResizeTest, TheStatefulSetStaysWhileItsSuccessorWouldBeRefused) {
   EXPECT_THAT(api_.deletions, IsEmpty());
 }
 
+TEST_F(ResizeTest, TheStatefulSetStaysUnderAPolicyThatRefusesOnlyNewOnes) {
+  Start();
+  api_.admit = [](const kube::Kind& kind, const Json& before, Json&) {
+    return kind == kube::kStatefulSet && before.is_null() ? absl::InvalidArgumentError("no team")
+                                                          : absl::OkStatus();
+  };
+  PatchSpec(kLarger);
+  Rounds(4);
+  EXPECT_THAT(api_.deletions, IsEmpty());
+  EXPECT_EQ(Condition("Stalled"), "True ObjectRefused");
+}
+
 TEST_F(ResizeTest, AVolumeThatIsLargeEnoughIsNotGrown) {
   Start();
   resizes_ = false;

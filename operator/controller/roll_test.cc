@@ -22,6 +22,23 @@ class RollTest : public BadDaysFixture {
     return kube::AnnotationOf(Get(kube::kPod, pod), "kdb.eraft.io/settings");
   }
 
+  std::string SettingsOfSet() {
+    return kube::AnnotationOf(Get(kube::kStatefulSet, "my-shard-1")["spec"]["template"],
+                              "kdb.eraft.io/settings");
+  }
+  std::vector<std::string> PodsWithSetting() {
+    std::vector<std::string> pods = api_.NamesOf(kube::kPod);
+    std::erase_if(pods, [&](const std::string& pod) { return SettingsOf(pod).empty(); });
+    return pods;
+  }
+  void StopAtBadSetting() {
+    on_start_ = [](Json& pod) {
+      if (!kube::AnnotationOf(pod, "kdb.eraft.io/settings").empty()) CrashServer(pod);
+    };
+    PatchSpec(kNewSettings);
+    Rounds(3);
+  }
+
   // Makes the objects look as release 0.1.0 left them, and starts a new operator.
   void InheritFromTheLastRelease() {
     Json settings = Get(kube::kSecret, "my-connection");
@@ -53,7 +70,7 @@ TEST_F(RollTest, MetaWaitsForAShardGroupWhoseStatusLags) {
   unobserved_ = {"my-shard-1"};
   PatchSpec(R"({"image": "eraftkdb/eraftkdb:next"})");
   Rounds(3);
-  EXPECT_THAT(api_.deletions, IsEmpty());
+  EXPECT_THAT(api_.deletions, ElementsAre("pods/my-shard-1-1 evict"));
 }
 
 TEST_F(RollTest, ReadyIsFalseFromTheFirstPassToTheLastPod) {
@@ -107,6 +124,87 @@ TEST_F(RollTest, ABadSettingReachesOnePodEvenIfAnotherCrashes) {
   EXPECT_EQ(SettingsOf("my-shard-1-1"), "log-level: \"debug\"\n");
   EXPECT_EQ(SettingsOf("my-shard-1-2"), "");
   EXPECT_EQ(Condition("Stalled"), "True ServersFail");
+}
+
+TEST_F(RollTest, ALostPodReturnsWithThePreviousTemplate) {
+  Start(R"({"shards": {"count": 2}})");
+  StopAtBadSetting();
+  Restart();
+  Delete(kube::kPod, "my-shard-1-2");
+  Delete(kube::kPod, "my-shard-2-2");
+  RunPods();
+  Rounds(3);
+  EXPECT_THAT(PodsWithSetting(), ElementsAre("my-shard-1-1"));
+}
+
+TEST_F(RollTest, ARecreatedStatefulSetKeepsThePreviousTemplate) {
+  Start();
+  StopAtBadSetting();
+  PatchSpec(R"({"shards": {"storage": {"size": "20Gi"}}})");
+  for (int i = 0; i < 4; ++i) {
+    Restart();
+    Rounds(1);
+  }
+  ASSERT_THAT(api_.deletions, Contains("statefulsets/my-shard-1 orphan"));
+  EXPECT_EQ(SettingsOfSet(), "");
+}
+
+TEST_F(RollTest, AFailedCanaryGetsThePreviousTemplateWhileASecondMemberIsDown) {
+  Start(R"({"meta": {"replicas": 1}})");
+  StopAtBadSetting();
+  LoseNode("node-2");
+  Rounds(5);
+  EXPECT_THAT(PodsWithSetting(), IsEmpty());
+}
+
+TEST_F(RollTest, TheNextOperatorRestoresATemplateThatWasWrittenInVain) {
+  Start();
+  PatchSpec(kNewSettings);
+  api_.may_write = [&] { return SettingsOfSet().empty(); };
+  Pass();
+  ASSERT_NE(SettingsOfSet(), "");
+  api_.may_write = [] { return true; };
+  api_.evictions = absl::ResourceExhaustedError("would violate the budget");
+  Restart();
+  Rounds(3);
+  EXPECT_EQ(SettingsOfSet(), "");
+  const int writes = api_.writes;
+  Rounds(1);
+  EXPECT_EQ(api_.writes, writes);
+}
+
+TEST_F(RollTest, PendingPodsGetTwoMinutesAndThenOneTriesTheNewTemplate) {
+  Start();
+  unschedulable_ = {"my-shard-1"};
+  for (const char* pod : {"my-shard-1-1", "my-shard-1-2"}) Delete(kube::kPod, pod);
+  RunPods();
+  PatchSpec(kNewSettings);
+  PassAfter(seconds(119));
+  EXPECT_THAT(api_.deletions, IsEmpty());
+  Rounds(5);
+  EXPECT_THAT(PodsWithSetting(), SizeIs(1));
+}
+
+TEST_F(RollTest, APodThatIsRefusedWithThePreviousTemplateGetsTheNewOne) {
+  Start();
+  podless_ = {"my-shard-1"};
+  Delete(kube::kPod, "my-shard-1-1");
+  PatchSpec(kNewSettings);
+  Rounds(2);
+  EXPECT_EQ(SettingsOfSet(), "");
+  PassAfter(seconds(120));
+  EXPECT_NE(SettingsOfSet(), "");
+}
+
+TEST_F(RollTest, RevertingRestartsOnlyTheCanaryOfAnInheritedCluster) {
+  Start();
+  InheritFromTheLastRelease();
+  Rounds(2);
+  StopAtBadSetting();
+  PatchSpec(R"({"config": null, "shards": {"storage": {"size": "20Gi"}}})");
+  Converge();
+  EXPECT_THAT(api_.deletions, ElementsAre("pods/my-shard-1-1 evict", "pods/my-shard-1-1",
+                                          "statefulsets/my-shard-1 orphan"));
 }
 
 TEST_F(RollTest, NorDoesABadImageReachAnotherGroupWhoseServerRestarts) {

@@ -161,7 +161,7 @@ class TlsFixture : public BadDaysFixture {
     std::erase_if(processes_, [&](const auto& entry) { return !Has(kube::kPod, entry.first); });
     for (const std::string& name : api_.NamesOf(kube::kPod)) {
       const Json pod = Get(kube::kPod, name);
-      if (resources::IsOfBackups(pod)) continue;
+      if (resources::IsOfBackups(pod) || resources::IsPlaceholder(pod)) continue;
       Process& process = processes_[name];
       const Process before = process;
       if (process.uid != kube::UidOf(pod)) {

@@ -219,7 +219,6 @@ TEST_F(UpgradeTest, AShardGroupShowsTheFinalizationWhileMetaIsDown) {
 TEST_F(UpgradeTest, AFinalizationThatOvertakesARollbackBringsTheImageBack) {
   Upgrade();
   SetImage(kOld);
-  Rounds(1);
   Pass();
   ASSERT_EQ(api_.deletions.size(), 1);
   Finalize();

@@ -18,6 +18,7 @@ inline constexpr char kZoneLabel[] = "topology.kubernetes.io/zone";
 inline constexpr char kOperator[] = "kdb-operator";
 // The component of all that runs kdb-backup.
 inline constexpr char kBackupComponent[] = "backup";
+inline constexpr char kPlaceholderComponent[] = "placeholder";
 
 inline constexpr int kMetaPort = 8080;
 inline constexpr int kKvPort = 8088;
@@ -48,6 +49,10 @@ inline std::string CrossGroupName(const api::Cluster& cluster) {
 }
 // The ConfigMap with the attempts to move pods to other nodes.
 inline std::string MovesName(const api::Cluster& cluster) { return cluster.name + "-moves"; }
+// The Job that holds a place for a member of this group.
+inline std::string PlaceholderName(const api::Cluster& cluster, uint64_t gid) {
+  return cluster.name + "-placeholder-" + std::to_string(gid);
+}
 // The Secret with all that a client needs.
 inline std::string ConnectionName(const api::Cluster& cluster) {
   return cluster.name + "-connection";
@@ -71,6 +76,9 @@ std::string KvSeed(const api::Cluster& cluster);
 // Such objects are no part of the database: its health, roll-outs and TLS steps leave them out.
 inline bool IsOfBackups(const kube::Json& object) {
   return kube::LabelOf(object, kComponentLabel) == kBackupComponent;
+}
+inline bool IsPlaceholder(const kube::Json& object) {
+  return kube::LabelOf(object, kComponentLabel) == kPlaceholderComponent;
 }
 
 // component: meta, shard, proxy or backup; empty: of the whole cluster.

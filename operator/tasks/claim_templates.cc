@@ -86,6 +86,10 @@ bool MakesClaimsWith(const Scope& scope, uint64_t gid,
   const kube::Json& claim = kube::PartAt(*set, "/spec/volumeClaimTemplates/0");
   // Without the annotation, a claim that a policy enlarges would be replaced again and again.
   if (scope.cluster.move_members && !storage && !IsForSizeOf(spec, claim)) return false;
+  if (kube::AnnotationOf(claim, resources::kUserAnnotations) !=
+      resources::UserAnnotationsText(spec)) {
+    return false;
+  }
   return RequestOf(claim) == resources::ParseQuantity(wanted.size) &&
          kube::TextAt(claim, "/spec/storageClassName") == wanted.class_name;
 }

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "operator/resources/names.h"
+#include "operator/resources/spread.h"
 #include "operator/tasks/jobs.h"
 #include "operator/tasks/nodes.h"
 #include "operator/tasks/objects.h"
@@ -19,7 +20,8 @@ constexpr int64_t kUsualStartSeconds = 60;
 constexpr size_t kMostDiagnosedPods = 5;
 
 // Null if there is none. An earlier object of the same name does not count.
-kube::Json NewestEvent(const Scope& scope, const kube::Json& object, const std::string& type) {
+kube::Json NewestEvent(const Scope& scope, const kube::Json& object, const std::string& type,
+                       const std::string& reason = "") {
   const std::string uid = kube::UidOf(object);
   const auto events = scope.api.List(
       kube::kEvent,
@@ -29,6 +31,7 @@ kube::Json NewestEvent(const Scope& scope, const kube::Json& object, const std::
   if (!events.ok()) return newest;
   const bool has_node = !kube::TextAt(object, "/spec/nodeName").empty();
   for (const kube::Json& event : kube::PartAt(*events, "/items")) {
+    if (!reason.empty() && kube::TextAt(event, "/reason") != reason) continue;
     if (has_node && kube::TextAt(event, "/reason") == "FailedScheduling") continue;
     if (kube::TextAt(event, "/involvedObject/uid") == uid && kube::TextAt(event, "/type") == type &&
         kube::TextAt(event, "/lastTimestamp") >= kube::TextAt(newest, "/lastTimestamp")) {
@@ -60,7 +63,7 @@ std::string DescribePod(const Scope& scope, const kube::Json& pod) {
     return fmt::format("pod {} is unavailable, because {}", name, absence->what);
   }
   if (const auto problem = DiagnosePod(scope, pod)) {
-    return problem->message + AdviceForHeldPod(scope, pod);
+    return problem->message + AdviceOnPlacement(scope, pod) + AdviceForHeldPod(scope, pod);
   }
   const char* state = kube::IsDeleting(pod) ? "has not stopped"
                       : kube::TextAt(pod, "/status/phase") == "Pending"
@@ -121,6 +124,27 @@ std::string AdviceForHeldPod(const Scope& scope, const kube::Json& pod) {
   // After an error, the next pass asks again.
   if (!ClaimIsBeingDeleted(scope, *server).value_or(false)) return "";
   return ". Its PVC is being deleted, so correct the pod itself, or delete it and lose its data";
+}
+
+std::string AdviceOnPlacement(const Scope& scope, const kube::Json& pod) {
+  const resources::Spread spread = resources::SpreadOf(pod);
+  if (HasNode(pod) || spread.most == 0 || spread.placement > scope.cluster.placement) return "";
+  const std::string places = spread.placement == api::Placement::kNodes
+                                 ? "on three nodes"
+                                 : fmt::format(
+                                       "in three zones (node label {}), and zonal volumes need a "
+                                       "class with WaitForFirstConsumer",
+                                       resources::kZoneLabel);
+  return fmt::format(". The group needs room {}: provide that, or set spec.placement to Preferred",
+                     places);
+}
+
+std::string TroubleOfEphemeralClaim(const Scope& scope, const kube::Json& pod) {
+  const auto claim =
+      scope.api.Get(kube::kVolumeClaim, scope.cluster.ns, kube::NameOf(pod) + "-data");
+  const kube::Json event = claim.ok() ? NewestEvent(scope, *claim, "Warning")
+                                      : NewestEvent(scope, pod, "Warning", "FailedBinding");
+  return event.is_null() ? "" : "; " + kube::TextAt(event, "/message");
 }
 
 std::string Diagnose(const Scope& scope, const Awaited& awaited) {

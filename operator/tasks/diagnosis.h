@@ -17,6 +17,11 @@ std::optional<Problem> DiagnosePod(const Scope& scope, const kube::Json& pod);
 // what to append to such a pod's problem, or an empty string.
 std::string AdviceForHeldPod(const Scope& scope, const kube::Json& pod);
 
+// Returns what to append to the problem of a pod that spec.placement may keep from a node.
+std::string AdviceOnPlacement(const Scope& scope, const kube::Json& pod);
+// Returns what to append to the problem of a placeholder whose PVC or volume is refused.
+std::string TroubleOfEphemeralClaim(const Scope& scope, const kube::Json& pod);
+
 // Names the pods that hold up the wait, each with its reason. Empty: none does.
 std::string Diagnose(const Scope& scope, const Awaited& awaited);
 

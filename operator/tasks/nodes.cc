@@ -58,4 +58,8 @@ absl::StatusOr<std::optional<Absence>> AbsenceOfVolume(const Scope& scope, const
   return latest.value_or(absence);
 }
 
+std::chrono::milliseconds AgeOf(const Scope& scope, const kube::Json& object, const char* pointer) {
+  return std::chrono::milliseconds(scope.wall_millis - MillisAt(scope, object, pointer));
+}
+
 }  // namespace kdb::tasks

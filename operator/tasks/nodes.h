@@ -1,6 +1,7 @@
 // Finds out whether a pod's node is lost.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -20,5 +21,9 @@ std::optional<Absence> AbsenceOfNode(const Scope& scope, const kube::Json& pod);
 // The pod has no node, and no node that can reach its volume is ready. May call the API server.
 absl::StatusOr<std::optional<Absence>> AbsenceOfVolume(const Scope& scope, const kube::Json& pod,
                                                        const kube::Json& claim);
+
+// Returns the time since the object was created, or since another of its timestamps.
+std::chrono::milliseconds AgeOf(const Scope& scope, const kube::Json& object,
+                                const char* pointer = "/metadata/creationTimestamp");
 
 }  // namespace kdb::tasks

@@ -10,9 +10,9 @@
 #include "operator/resources/backup.h"
 #include "operator/resources/names.h"
 #include "operator/resources/pods.h"
-#include "operator/tasks/claim_templates.h"
 #include "operator/tasks/hibernation.h"
 #include "operator/tasks/pods.h"
+#include "operator/tasks/restarting/templates.h"
 #include "operator/tasks/rollouts.h"
 #include "operator/tasks/tasks.h"
 
@@ -25,11 +25,14 @@ std::string MemoryKey(const kube::Kind& kind, const std::string& name) {
   return fmt::format("{}/{}", kind.plural, name);
 }
 
+uint64_t RevisionOf(const Json& object) {
+  return std::strtoull(kube::TextAt(object, "/metadata/resourceVersion").c_str(), nullptr, 10);
+}
+
 // The generation counts changes of what is wanted, not of the status; not all objects have one.
 uint64_t VersionOf(const Json& object) {
   const auto generation = kube::At<uint64_t>(object, "/metadata/generation", 0);
-  if (generation != 0) return generation;
-  return std::strtoull(kube::TextAt(object, "/metadata/resourceVersion").c_str(), nullptr, 10);
+  return generation != 0 ? generation : RevisionOf(object);
 }
 
 // What the store has may be older than what was applied last, never newer unless somebody else
@@ -57,23 +60,19 @@ void KeepClaimTemplates(const Json& present, Json* desired) {
 // `kubectl rollout restart` annotates the template. A StatefulSet that is made anew takes the
 // annotation from a pod, or all its pods would restart.
 void KeepRestartMark(const Scope& scope, const kube::Object& present, Json* set) {
-  constexpr char kMark[] = "kubectl.kubernetes.io/restartedAt";
   std::string mark;
   if (present != nullptr) {
-    mark = kube::AnnotationOf(kube::PartAt(*present, "/spec/template"), kMark);
+    mark = kube::AnnotationOf(kube::PartAt(*present, "/spec/template"), kRestartMark);
   } else if (const auto pod =
                  scope.store.Get(kube::kPod, scope.cluster.ns, kube::NameOf(*set) + "-0")) {
-    mark = kube::AnnotationOf(*pod, kMark);
+    mark = kube::AnnotationOf(*pod, kRestartMark);
   }
-  if (!mark.empty()) (*set)["spec"]["template"]["metadata"]["annotations"][kMark] = mark;
+  if (!mark.empty()) (*set)["spec"]["template"]["metadata"]["annotations"][kRestartMark] = mark;
 }
 
 void KeepPresentParts(const Scope& scope, const Json& present, resources::Desired* desired) {
-  if (desired->kind == kube::kStatefulSet) {
-    KeepClaimTemplates(present, &desired->object);
-  } else if (desired->kind != kube::kDeployment || resources::IsOfBackups(present)) {
-    return;
-  }
+  if (desired->kind == kube::kStatefulSet) KeepClaimTemplates(present, &desired->object);
+  if (desired->kind != kube::kDeployment || resources::IsOfBackups(present)) return;
   if (const auto stamp = StampOfKeptTemplate(scope, present)) {
     desired->object["spec"]["template"] = kube::PartAt(present, "/spec/template");
     desired->object["metadata"]["annotations"][resources::kStampAnnotation] = *stamp;
@@ -93,7 +92,7 @@ Outcome Write(Scope& scope, const resources::Desired& desired) {
   }
   absl::StatusOr<Json> applied = scope.api.Apply(desired.kind, desired.object);
   if (!applied.ok()) return Refused(desired, applied.status());
-  scope.memory.applied[key] = {hash, VersionOf(*applied)};
+  scope.memory.applied[key] = {hash, VersionOf(*applied), RevisionOf(*applied)};
   return Done();
 }
 
@@ -126,12 +125,31 @@ Outcome ApplyOne(Scope& scope, resources::Desired desired) {
   return Write(scope, desired);
 }
 
+// With a user's budget beside ours, Kubernetes refuses all evictions, those of a drain included.
+bool HasTwoBudgets(const absl::Status& eviction) {
+  return eviction.message().find("more than one PodDisruptionBudget") != std::string::npos;
+}
+
 }  // namespace
 
 Outcome ApplyAll(Scope& scope, std::vector<resources::Desired> objects) {
   for (resources::Desired& desired : objects) {
     if (Outcome outcome = ApplyOne(scope, std::move(desired)); !outcome.done()) return outcome;
   }
+  return Done();
+}
+
+Outcome TryApply(Scope& scope, resources::Desired desired) {
+  const std::string name = kube::NameOf(desired.object);
+  const absl::StatusOr<kube::Object> present = Newest(scope, desired.kind, name);
+  if (!present.ok()) return ApiError(present.status());
+  if (*present != nullptr) KeepPresentParts(scope, **present, &desired);
+  const uint64_t hash = std::hash<std::string>()(desired.object.dump());
+  Applied& tried = scope.memory.applied["tried/" + MemoryKey(desired.kind, name)];
+  if (tried.hash == hash) return Done();
+  const absl::Status status = scope.api.TryApply(desired.kind, desired.object);
+  if (!status.ok()) return Refused(desired, status);
+  tried.hash = hash;
   return Done();
 }
 
@@ -202,11 +220,28 @@ absl::StatusOr<bool> ClaimIsBeingDeleted(const Scope& scope, const Server& serve
 absl::Status TakePod(Scope& scope, const Json& pod) {
   if (!IsReady(pod)) return DeleteObject(scope, kube::kPod, pod);
   absl::Status status = scope.api.Evict(scope.cluster.ns, kube::NameOf(pod), kube::UidOf(pod));
-  // With a user's budget beside ours, Kubernetes refuses all evictions, those of a drain included.
-  if (status.message().find("more than one PodDisruptionBudget") != std::string::npos) {
-    return DeleteObject(scope, kube::kPod, pod);
-  }
+  if (HasTwoBudgets(status)) return DeleteObject(scope, kube::kPod, pod);
   return absl::IsNotFound(status) || absl::IsAborted(status) ? absl::OkStatus() : status;
+}
+
+absl::Status TryTakePod(Scope& scope, const Json& pod) {
+  if (!IsReady(pod)) return absl::OkStatus();
+  absl::Status status = scope.api.TryEvict(scope.cluster.ns, kube::NameOf(pod));
+  return HasTwoBudgets(status) ? absl::OkStatus() : status;
+}
+
+absl::StatusOr<kube::Object> Newest(const Scope& scope, const kube::Kind& kind,
+                                    const std::string& name) {
+  kube::Object object = scope.store.Get(kind, scope.cluster.ns, name);
+  const auto applied = scope.memory.applied.find(MemoryKey(kind, name));
+  if (applied == scope.memory.applied.end() ||
+      (object != nullptr && RevisionOf(*object) >= applied->second.revision)) {
+    return object;
+  }
+  absl::StatusOr<Json> live = scope.api.Get(kind, scope.cluster.ns, name);
+  if (absl::IsNotFound(live.status())) return nullptr;
+  if (!live.ok()) return live.status();
+  return std::make_shared<const Json>(*std::move(live));
 }
 
 kube::Object Observed(const Scope& scope, const kube::Kind& kind, const std::string& name) {
@@ -230,7 +265,7 @@ Outcome ApplyServers(Scope& scope) {
   }
   Outcome worst;
   for (uint64_t gid : gids) {
-    KeepWorse(ApplyAll(scope, ServerObjects(scope, gid)), &worst);
+    KeepWorse(ApplyGroup(scope, gid), &worst);
   }
   return worst;
 }

@@ -13,6 +13,8 @@ namespace kdb::tasks {
 // Applies them in order, up to the first that is refused or whose name belongs to somebody else's
 // object. An unchanged object costs no call.
 Outcome ApplyAll(Scope& scope, std::vector<resources::Desired> objects);
+// Fails if the API server would refuse the object. An object that has passed costs no more calls.
+Outcome TryApply(Scope& scope, resources::Desired desired);
 // Deletes the object, if it exists and the KDBCluster owns it.
 Outcome DeleteOwned(Scope& scope, const kube::Kind& kind, const std::string& name);
 // Applies labels and annotations to an object that the operator does not own.
@@ -38,7 +40,12 @@ absl::StatusOr<bool> ClaimIsBeingDeleted(const Scope& scope, const Server& serve
 // Evicts a ready pod, so that its disruption budget keeps a drain from taking a second member, and
 // deletes any other. RESOURCE_EXHAUSTED: the budget does not allow it now.
 absl::Status TakePod(Scope& scope, const kube::Json& pod);
+// The dry run of TakePod.
+absl::Status TryTakePod(Scope& scope, const kube::Json& pod);
 
+// Returns the object, or null. Asks the API server if the store lacks what was applied last.
+absl::StatusOr<kube::Object> Newest(const Scope& scope, const kube::Kind& kind,
+                                    const std::string& name);
 // The StatefulSet or Deployment, if its status is about the spec that was applied last; else null.
 kube::Object Observed(const Scope& scope, const kube::Kind& kind, const std::string& name);
 

@@ -87,7 +87,7 @@ std::optional<Problem> WithWayOut(const Scope& scope, const kube::Json& pod,
     problem->message += fmt::format(". If its volume is the cause, delete the PVC {}",
                                     resources::ClaimName(server->pod));
   }
-  problem->message += AdviceForHeldPod(scope, pod);
+  problem->message += AdviceOnPlacement(scope, pod) + AdviceForHeldPod(scope, pod);
   return problem;
 }
 

@@ -1,13 +1,45 @@
 #include "operator/tasks/placement.h"
 
+#include <algorithm>
 #include <map>
 #include <set>
 #include <utility>
 
 #include "operator/resources/names.h"
+#include "operator/tasks/claim_templates.h"
 #include "operator/tasks/pods.h"
 
 namespace kdb::tasks {
+namespace {
+
+enum class SpreadFit { kYes, kUnknown, kNo };
+
+// A member counts even while it has no volume, because its successor may have a place already.
+bool IsTiedToPlace(const Scope& scope, const Server& server) {
+  const kube::Object claim = scope.ClaimOf(server);
+  return (claim != nullptr && IsBound(*claim)) ||
+         (scope.catalog ? scope.IsMember(server) : !scope.cluster_id.empty());
+}
+
+SpreadFit FitOf(const Scope& scope, uint64_t gid, const resources::Spread& spread) {
+  SpreadFit fit = SpreadFit::kYes;
+  if (spread.most == 0) return fit;
+  const Domain domain = spread.placement == api::Placement::kZones ? Domain::kZone : Domain::kNode;
+  std::map<std::string, int> counts;
+  for (const Server* server : scope.Group(gid)) {
+    const kube::Object pod = scope.PodOf(*server);
+    const std::string node = pod == nullptr ? "" : kube::TextAt(*pod, "/spec/nodeName");
+    if (scope.store.Get(kube::kNode, "", node) == nullptr || kube::IsDeleting(*pod)) {
+      if (IsTiedToPlace(scope, *server)) fit = SpreadFit::kUnknown;
+      continue;
+    }
+    const std::string place = PlaceOf(scope, node, domain);
+    if (place.empty() || ++counts[place] > spread.most) return SpreadFit::kNo;
+  }
+  return fit;
+}
+
+}  // namespace
 
 std::vector<Team> TeamsOf(const Scope& scope) {
   const Gids vital = scope.VitalGroups();
@@ -39,7 +71,8 @@ std::string PlaceOf(const Scope& scope, const std::string& node, Domain domain) 
   return object == nullptr ? "" : kube::LabelOf(*object, resources::kZoneLabel);
 }
 
-bool HasThreeZones(const Scope& scope) {
+bool ZonesCount(const Scope& scope) {
+  if (scope.cluster.placement == api::Placement::kZones) return true;
   std::set<std::string> zones;
   for (const kube::Object& node : scope.store.All(kube::kNode)) {
     std::string zone = kube::LabelOf(*node, resources::kZoneLabel);
@@ -60,6 +93,21 @@ std::optional<WeakPlace> FindWeakPlace(const Scope& scope, const Team& team, Dom
     }
   }
   return std::nullopt;
+}
+
+resources::Spread WantedSpread(const Scope& scope, uint64_t gid) {
+  const int members =
+      std::max(scope.cluster.ServersOf(gid).replicas, static_cast<int>(scope.Group(gid).size()));
+  return resources::SpreadFor(scope.cluster.placement, members);
+}
+
+resources::Spread ChooseSpread(const Scope& scope, uint64_t gid, const resources::Spread& present) {
+  const resources::Spread wanted = WantedSpread(scope, gid);
+  if (FitOf(scope, gid, wanted) == SpreadFit::kYes) return wanted;
+  if (present.most == 0) return {};
+  const resources::Spread looser{std::min(present.placement, wanted.placement),
+                                 std::max(present.most, wanted.most)};
+  return FitOf(scope, gid, looser) == SpreadFit::kNo ? resources::Spread() : looser;
 }
 
 }  // namespace kdb::tasks

@@ -62,6 +62,8 @@ bool IsReady(const Json& pod) {
   return TextAt(kube::ConditionOf(pod, "Ready"), "/status") == "True" && !kube::IsDeleting(pod);
 }
 
+bool HasNode(const Json& pod) { return !TextAt(pod, "/spec/nodeName").empty(); }
+
 bool HasEnded(const Json& pod) {
   const std::string phase = TextAt(pod, "/status/phase");
   return phase == "Failed" || phase == "Succeeded";
@@ -98,7 +100,7 @@ std::optional<Problem> ProblemOf(const Json& pod) {
     return Problem{
         "Unschedulable",
         fmt::format("pod {} cannot be scheduled: {}", name, TextAt(scheduled, "/message")),
-        std::chrono::minutes(2)};
+        std::chrono::minutes(10)};
   }
   for (const char* containers : {"/status/initContainerStatuses", "/status/containerStatuses"}) {
     for (const Json& container : kube::PartAt(pod, containers)) {

@@ -11,6 +11,7 @@ namespace kdb::tasks {
 
 // Its processes run and want traffic, and nobody has deleted it.
 bool IsReady(const kube::Json& pod);
+bool HasNode(const kube::Json& pod);
 // It was evicted or has finished, and will not run again.
 bool HasEnded(const kube::Json& pod);
 // The process of the container with this name runs, whatever the other containers do.

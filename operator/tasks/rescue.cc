@@ -18,6 +18,7 @@
 #include "operator/tasks/nodes.h"
 #include "operator/tasks/objects.h"
 #include "operator/tasks/obstacles.h"
+#include "operator/tasks/restarting/templates.h"
 #include "operator/tasks/tasks.h"
 #include "pkg/rescue/report.h"
 #include "pkg/shard/rescues.h"
@@ -125,7 +126,7 @@ Gids RescueTargets(const Scope& scope) {
 Outcome ApplyTargets(Scope& scope, const Gids& targets) {
   for (const uint64_t gid : targets) {
     if (scope.IsCore(gid)) continue;
-    Outcome outcome = ApplyAll(scope, ServerObjects(scope, gid));
+    Outcome outcome = ApplyGroup(scope, gid);
     if (!outcome.done()) return outcome;
   }
   return Done();
@@ -283,7 +284,8 @@ Outcome RescueGroups(Scope& scope) {
   if (!scope.catalog) return Done();  // RequireCatalog reports that
   if (!scope.outage.accepted.empty()) {
     Outcome outcome = AdvanceRescue(scope, job);
-    scope.rescue_is_stuck = outcome.kind == Outcome::Kind::kFail;
+    // A recovery that is stuck may need a new image, so it must not hold restarts back.
+    if (outcome.kind == Outcome::Kind::kFail) scope.activities.Remove(Activity::kRecovery);
     return outcome;
   }
   if (Outcome outcome = StopUnwantedJob(scope, job); !outcome.done()) return outcome;

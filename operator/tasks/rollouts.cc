@@ -6,40 +6,20 @@
 
 #include "operator/resources/names.h"
 #include "operator/resources/pods.h"
-#include "operator/tasks/objects.h"
 
 namespace kdb::tasks {
 namespace {
-
-kube::Object ObservedSet(const Scope& scope, uint64_t gid) {
-  return Observed(scope, kube::kStatefulSet, resources::ServersName(scope.cluster, gid));
-}
 
 kube::Object ProxyDeployment(const Scope& scope) {
   return scope.store.Get(kube::kDeployment, scope.cluster.ns, resources::ProxyName(scope.cluster));
 }
 
-std::string StampOf(const kube::Json& object) {
-  return kube::AnnotationOf(object, resources::kStampAnnotation);
-}
-
 // Returns the stamp that the pods of this owner should have. The owner may be null.
 std::string WantedStamp(const Scope& scope, const kube::Object& owner,
                         const std::string& component) {
-  if (owner != nullptr && StampOfKeptTemplate(scope, *owner)) {
-    return StampOf(kube::PartAt(*owner, "/spec/template"));
-  }
-  return resources::TemplateStamp(scope.cluster, component);
-}
-
-// Pods of release 0.1.0 cannot start without the ConfigMap that has their settings.
-bool LacksSettings(const Scope& scope, const kube::Json& owner) {
-  const kube::Json& volumes = kube::PartAt(owner, "/spec/template/spec/volumes");
-  return std::any_of(volumes.begin(), volumes.end(), [&](const kube::Json& volume) {
-    const std::string name = kube::TextAt(volume, "/configMap/name");
-    return kube::TextAt(volume, "/name") == "settings" && !name.empty() &&
-           scope.store.Get(kube::kConfigMap, scope.cluster.ns, name) == nullptr;
-  });
+  const auto kept = owner == nullptr ? std::nullopt : StampOfKeptTemplate(scope, *owner);
+  if (!kept) return resources::TemplateStamp(scope.cluster, component);
+  return kept->starts_with("1-") ? "" : *kept;  // pods of release 0.1.0 have no stamp
 }
 
 // A Deployment does not count a pod that is ending, but that proxy still serves its clients.
@@ -58,6 +38,19 @@ bool CountsOldPods(const kube::Json& deployment) {
 
 }  // namespace
 
+std::string StampOf(const kube::Json& object) {
+  return kube::AnnotationOf(object, resources::kStampAnnotation);
+}
+
+bool LacksSettings(const Scope& scope, const kube::Json& owner) {
+  const kube::Json& volumes = kube::PartAt(owner, "/spec/template/spec/volumes");
+  return std::any_of(volumes.begin(), volumes.end(), [&](const kube::Json& volume) {
+    const std::string name = kube::TextAt(volume, "/configMap/name");
+    return kube::TextAt(volume, "/name") == "settings" && !name.empty() &&
+           scope.store.Get(kube::kConfigMap, scope.cluster.ns, name) == nullptr;
+  });
+}
+
 std::optional<std::string> StampOfKeptTemplate(const Scope& scope, const kube::Json& owner) {
   const api::Cluster& cluster = scope.cluster;
   const std::string component = kube::LabelOf(owner, resources::kComponentLabel);
@@ -74,21 +67,23 @@ std::optional<std::string> StampOfKeptTemplate(const Scope& scope, const kube::J
 }
 
 bool RunsOldTemplate(const Scope& scope, uint64_t gid, const kube::Json& pod) {
-  if (StampOf(pod) != WantedStamp(scope, scope.SetOf(gid), resources::ComponentOf(gid)))
-    return true;
-  // `kubectl rollout restart` changes the revision alone.
-  const kube::Object set = ObservedSet(scope, gid);
-  if (set == nullptr) return false;
-  const std::string wanted = kube::TextAt(*set, "/status/updateRevision");
-  const std::string present = kube::LabelOf(pod, "controller-revision-hash");
-  return !wanted.empty() && !present.empty() && wanted != present;
+  const std::string component = resources::ComponentOf(gid);
+  const kube::Object set = scope.SetOf(gid);
+  // A StatefulSet that is being recreated keeps the style of its pods.
+  if (set == nullptr) {
+    return !StampOf(pod).empty() &&
+           !StampOf(pod).ends_with(resources::PodChecksum(scope.cluster, component));
+  }
+  const std::string mark = kube::AnnotationOf(kube::PartAt(*set, "/spec/template"), kRestartMark);
+  return StampOf(pod) != WantedStamp(scope, set, component) ||
+         (!mark.empty() && mark != kube::AnnotationOf(pod, kRestartMark));
 }
 
 bool MakesNewPods(const Scope& scope, uint64_t gid) {
-  const kube::Object set = ObservedSet(scope, gid);
+  const kube::Object set = scope.SetOf(gid);
   return set != nullptr && !kube::IsDeleting(*set) &&
-         StampOf(kube::PartAt(*set, "/spec/template")) ==
-             WantedStamp(scope, set, resources::ComponentOf(gid));
+         kube::PartAt(*set, "/status/observedGeneration") ==
+             kube::PartAt(*set, "/metadata/generation");
 }
 
 std::optional<std::string> OutdatedPod(const Scope& scope, const Gids& gids) {
@@ -110,16 +105,13 @@ std::optional<std::string> OutdatedPod(const Scope& scope, const Gids& gids) {
 std::optional<std::string> PendingRestart(const Scope& scope) {
   for (const Server& server : scope.servers) {
     if (!scope.IsCore(server.gid)) continue;
-    if (ObservedSet(scope, server.gid) == nullptr) {
-      return resources::ServersName(scope.cluster, server.gid);
-    }
     const kube::Object pod = scope.PodOf(server);
     if (pod != nullptr && RunsOldTemplate(scope, server.gid, *pod)) return server.pod;
   }
-  std::string name = resources::ProxyName(scope.cluster);
-  const kube::Object proxies = Observed(scope, kube::kDeployment, name);
-  if (proxies == nullptr || OldProxyDrains(scope) || CountsOldPods(*proxies)) return name;
-  return std::nullopt;
+  const kube::Object proxies = ProxyDeployment(scope);
+  if (proxies == nullptr) return std::nullopt;
+  const bool restarts = OldProxyDrains(scope) || OutdatedPod(scope, {});
+  return restarts ? std::optional(kube::NameOf(*proxies)) : std::nullopt;
 }
 
 std::string ProgressOfRoll(const Scope& scope) {

@@ -11,6 +11,7 @@
 #include "operator/tasks/groups.h"
 #include "operator/tasks/objects.h"
 #include "operator/tasks/obstacles.h"
+#include "operator/tasks/restarting/templates.h"
 #include "operator/tasks/scaling_checks.h"
 #include "operator/tasks/tasks.h"
 
@@ -27,7 +28,7 @@ Outcome AsScaling(const Scope& scope, Outcome outcome) {
 
 Outcome ApplyGroups(Scope& scope, const Gids& gids) {
   for (uint64_t gid : gids) {
-    Outcome outcome = ApplyAll(scope, ServerObjects(scope, gid));
+    Outcome outcome = ApplyGroup(scope, gid);
     if (!outcome.done()) return AsScaling(scope, outcome);
   }
   return Done();
@@ -62,15 +63,13 @@ Outcome CheckNewGroups(const Scope& scope, const Gids& gids) {
 }
 
 Outcome SetList(Scope& scope, const Gids& gids, bool takes_back) {
-  if (Outcome outcome = CheckScaling(scope); !outcome.done()) return outcome;
+  const auto activity = takes_back ? std::nullopt : std::optional(Activity::kSlotMigration);
+  if (Outcome outcome = CheckScaling(scope, activity); !outcome.done()) return outcome;
   if (Outcome outcome = CheckNewGroups(scope, gids); !outcome.done()) return outcome;
-  if (scope.members_move && !takes_back) {
-    return Deferred(ScalingReason(scope), "slot migration starts after the members have moved");
-  }
   if (Outcome outcome = CheckRoom(scope, gids); !outcome.done()) return outcome;
   const absl::Status status = scope.database.SetGroups({gids.begin(), gids.end()});
   if (!status.ok()) return Retry(ScalingReason(scope), status);
-  scope.list_changed = true;
+  scope.activities.Add({Activity::kSlotMigration, "the slot migrations to end"});
   return Wait(ScalingReason(scope),
               fmt::format("the slots are being spread over groups {}", fmt::join(gids, ", ")),
               OnServers());
@@ -153,7 +152,7 @@ Outcome AddGroups(Scope& scope) {
   if (joining.empty() && roster.fresh.empty()) return Done();
   // Before the checks: a corrected template must reach pods that cannot start.
   if (Outcome outcome = ApplyGroups(scope, joining); !outcome.done()) return outcome;
-  if (Outcome outcome = CheckScaling(scope); !outcome.done()) return outcome;
+  if (Outcome outcome = CheckScaling(scope, Activity::kNewGroups); !outcome.done()) return outcome;
   if (Outcome outcome = ApplyGroups(scope, roster.fresh); !outcome.done()) return outcome;
   const Outcome joined = JoinChosen(scope);
   if (joined.done()) return Wait(ScalingReason(scope), "the new groups have joined", OnServers());

@@ -6,7 +6,6 @@
 #include <map>
 #include <vector>
 
-#include "operator/tasks/rollouts.h"
 #include "pkg/shard/rebalance.h"
 
 namespace kdb::tasks {
@@ -102,12 +101,10 @@ Outcome CheckMeta(const Scope& scope) {
              : Wait(ScalingReason(scope), "waiting for meta's leader to answer", OnServers());
 }
 
-Outcome CheckScaling(Scope& scope) {
+Outcome CheckScaling(Scope& scope, std::optional<Activity> activity) {
   if (Outcome outcome = CheckRecordedCommands(scope); !outcome.done()) return outcome;
-  if (const auto pending = PendingRestart(scope)) {
-    return Wait(ScalingReason(scope), fmt::format("waiting for {} to restart", *pending),
-                OnPod(*pending, ProgressOfRoll(scope)));
-  }
+  Outcome calm = activity ? scope.activities.Await(*activity, ScalingReason(scope)) : Done();
+  if (!calm.done()) return calm;
   if (Outcome outcome = CheckMeta(scope); !outcome.done()) return outcome;
   return CheckCountedCommands(scope);
 }

@@ -1,6 +1,7 @@
 // The checks before a step of scaling. Each is Done when the step may go ahead.
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "operator/tasks/outcome.h"
@@ -25,8 +26,8 @@ Outcome CheckMeta(const Scope& scope);
 Outcome CheckRecordedCommands(Scope& scope);
 Outcome CheckCountedCommands(Scope& scope);
 
-// All pods run the newest template, and the three checks above hold.
-Outcome CheckScaling(Scope& scope);
+// The activity, if there is one, may start, and the three checks above hold.
+Outcome CheckScaling(Scope& scope, std::optional<Activity> activity);
 
 // The data of the groups that `gids` leaves out fits on the others' disks, below disk-warn. Needs
 // scope.moves.

@@ -92,7 +92,8 @@ size_t Scope::SlotsLeft() const {
 std::vector<kube::Object> Scope::ObjectsOf(const kube::Kind& kind, const Gids& gids) const {
   std::vector<kube::Object> objects = store.Of(kind, cluster.ns, cluster.name);
   std::erase_if(objects, [&](const kube::Object& o) {
-    return !gids.contains(GroupOfObject(*o)) || resources::IsOfBackups(*o);
+    return !gids.contains(GroupOfObject(*o)) || resources::IsOfBackups(*o) ||
+           resources::IsPlaceholder(*o);
   });
   return objects;
 }

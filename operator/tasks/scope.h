@@ -11,6 +11,7 @@
 
 #include "operator/api/cluster.h"
 #include "operator/kube/store.h"
+#include "operator/tasks/activities.h"
 #include "operator/tasks/backup_record.h"
 #include "operator/tasks/certificates.h"
 #include "operator/tasks/database.h"
@@ -23,11 +24,19 @@ namespace kdb::tasks {
 
 // An object that an earlier pass applied.
 struct Applied {
-  uint64_t hash = 0;     // of the wanted content
-  uint64_t version = 0;  // of the object afterwards
+  uint64_t hash = 0;      // of the wanted content
+  uint64_t version = 0;   // of the object afterwards
+  uint64_t revision = 0;  // its resourceVersion, which also counts changes of the metadata
 };
 
-// Kept between passes. A new operator starts without it, so no decision about data depends on it.
+// A repair or a move, until the member's successor votes.
+struct BegunReplacement {
+  Activity activity;
+  std::string pod_uid;  // of the old pod
+  std::chrono::nanoseconds since;
+};
+
+// Kept between passes. A new operator starts without it, which never makes a volume go sooner.
 struct Memory {
   // By kind and name, so that an unchanged object costs no call.
   std::map<std::string, Applied> applied;
@@ -67,6 +76,14 @@ struct Memory {
   std::optional<std::chrono::nanoseconds> copy_awaited_since;
   // The last pass has chosen this group for the trial of new storage.
   std::optional<uint64_t> trial_group;
+
+  // By group: since this wall time, a majority has answered in every pass.
+  std::map<uint64_t, int64_t> majority_since_millis;
+  std::map<std::string, BegunReplacement> replacements;  // by pod
+  // By pod: Kubernetes has made no pod from the previous template since then.
+  std::map<std::string, std::chrono::nanoseconds> missing_since;
+  // By component and stamp: when a canary failed, and got the previous template back.
+  std::map<std::string, std::chrono::nanoseconds> failed_templates;
 };
 
 // A server that should run: of meta (gid 0) or a shard group.
@@ -110,18 +127,18 @@ struct Scope {
 
   // GrowVolumes sets it: these claims refuse to grow, and spec.moveMembers replaces them.
   std::set<std::string> ungrown_claims = {};
-  // Members move by spec.moveMembers, so no slots or leaders may begin to.
-  bool members_move = false;
+  // The Jobs of the placeholders that this pass has asked for.
+  std::set<std::string> placeholders = {};
+  // SpreadPods sets it: why a pod could not move.
+  std::string spreading_trouble = {};
 
   // FindOutage sets it.
   Outage outage = {};
-  // RescueGroups sets it: the rescue needs a person's help, which may be a new image.
-  bool rescue_is_stuck = false;
+  // FindActivities sets it, and tasks add what they start.
+  Activities activities = {};
 
   // KeepPassword sets it. Empty: clients need none, or it could not be read.
   std::string password = {};
-  // This pass gave meta a new list of groups, which `catalog` does not show yet.
-  bool list_changed = false;
   // RecordCrossGroup sets it: the first scale-out is asked for, and will slow down many commands.
   bool many_cross_group = false;
 

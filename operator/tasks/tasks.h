@@ -22,6 +22,8 @@ Outcome AskServers(Scope& scope);
 Outcome ChooseImage(Scope& scope);
 // Finds the groups that have lost their majority, and judges the token of spec.rescue.
 Outcome FindOutage(Scope& scope);
+// Finds the running activities, which activities.h lets overlap or not.
+Outcome FindActivities(Scope& scope);
 // Records the commands that would fail across groups, before a restart resets their counts.
 Outcome RecordCrossGroup(Scope& scope);
 // Applies or deletes the NetworkPolicies.
@@ -42,7 +44,7 @@ Outcome ChangePassword(Scope& scope);
 Outcome GrowVolumes(Scope& scope);
 // Waits for the pods of a hibernating cluster to go.
 Outcome Hibernate(Scope& scope);
-// Gives the new template to pods that are not ready with their old one.
+// Recreates the pods that are not ready, if another template or spread may help.
 Outcome RenewStuckPods(Scope& scope);
 // Deletes the pods on lost nodes that hold no member: proxies, and servers that have left.
 Outcome DeleteLostPods(Scope& scope);
@@ -77,6 +79,8 @@ Outcome RestartServers(Scope& scope);
 Outcome MoveToNewVolumes(Scope& scope);
 // With spec.moveMembers, moves pods until the cluster can do without any one node or zone.
 Outcome SpreadPods(Scope& scope);
+// Deletes the placeholders that no task has asked for.
+Outcome WithdrawPlaceholders(Scope& scope);
 // Is done when the templates have the last step of switching TLS on or off.
 Outcome AwaitTls(Scope& scope);
 // Makes the next step of a change of the CA, once all pods have loaded the last one.
@@ -132,47 +136,49 @@ inline constexpr Task kTasks[] = {
     {.name = "servers", .run = AskServers, .looks = true},
     {.name = "image", .run = ChooseImage, .looks = true},
     {.name = "outage", .run = FindOutage, .looks = true},
+    {.name = "activities", .run = FindActivities, .looks = true},
     {"commands", RecordCrossGroup, {"finalizer"}, Concern::kTuning},
     {"policy", KeepNetworkPolicy, {"finalizer"}},
     {"claims", AdoptClaims, {"finalizer"}},
     {"objects", ApplyServers, {"finalizer", "image"}},
-    {"restore", RestoreData, {"finalizer"}},
+    {"restore", RestoreData, {"finalizer", "image"}},
     {"password", KeepPassword, {"finalizer"}},
     {"proxies", ApplyProxies, {"password", "image"}},
     {"connection", ApplyConnection, {"password"}},
     {"publish", ChangePassword, {"connection"}, Concern::kTuning, true},
-    {"volumes", GrowVolumes, {"finalizer"}},
+    {"volumes", GrowVolumes, {"finalizer", "image"}},
     {"hibernate", Hibernate, {"finalizer"}},
     {"stuck", RenewStuckPods, {"finalizer", "claims", "image"}, Concern::kHealth, true},
     {"lost", DeleteLostPods, {"finalizer"}},
     {"bootstrap", Bootstrap, {"finalizer", "servers", "restore"}, Concern::kHealth, true},
     {.name = "majority", .run = ReportOutage, .looks = true},
     {"catalog", RequireCatalog, {"bootstrap"}},
-    {"rescue", RescueGroups, {"finalizer", "outage"}},
+    {"rescue", RescueGroups, {"finalizer", "image", "outage"}},
     {"stale", RestartOldProxies, {"catalog"}},
     {"rescued", RemoveRescuedGroups, {"catalog"}},
     {"slots", AssignSlots, {"catalog"}},
-    {"balance", KeepBalance, {"catalog"}, Concern::kTuning},
     {"limits", KeepLimits, {"slots"}, Concern::kTuning},
     {"members", KeepMembers, {"catalog", "outage"}},
-    {"repair", RepairMembers, {"catalog", "outage", "claims"}},
+    {"repair", RepairMembers, {"catalog", "outage", "claims", "image"}},
     {"surplus", DeleteSurplusClaims, {"objects", "catalog"}},
     {"restart", RestartServers, {"objects", "slots", "claims"}},
-    {"storage", MoveToNewVolumes, {"catalog", "outage", "claims"}},
-    {"placement", SpreadPods, {"storage", "volumes", "objects", "restart"}},
+    {"storage", MoveToNewVolumes, {"catalog", "outage", "claims", "image"}},
+    {"placement", SpreadPods, {"storage", "volumes", "objects"}},
+    {"placeholders", WithdrawPlaceholders, {"finalizer"}},
+    {"balance", KeepBalance, {"catalog"}, Concern::kTuning},
     {"switch", AwaitTls, {"finalizer"}},
     {"rotation", RotateAuthority, {"finalizer", "certificates"}, Concern::kTuning},
     {"users", KeepUsers, {"catalog"}},
     {"downgrade", ReportOldImage, {"finalizer"}},
-    {"backups", KeepBackups, {"finalizer"}, Concern::kBackups},
-    {"requests", RunRequestedBackups, {"finalizer"}, Concern::kTuning},
+    {"backups", KeepBackups, {"finalizer", "image"}, Concern::kBackups},
+    {"requests", RunRequestedBackups, {"finalizer", "image"}, Concern::kTuning},
     {.name = "results", .run = ReadBackups, .concern = Concern::kBackups, .looks = true},
     {.name = "lag", .run = ReadImport, .concern = Concern::kTuning, .looks = true},
-    {"import", KeepImport, {"finalizer"}, Concern::kTuning},
+    {"import", KeepImport, {"finalizer", "image"}, Concern::kTuning},
     {"add", AddGroups, {"objects", "proxies", "slots", "rescue"}, Concern::kScaling},
     {"spread", SpreadSlots, {"objects", "proxies", "slots", "rescue"}, Concern::kScaling},
     {"remove", RemoveGroups, {"catalog", "rescue"}, Concern::kScaling},
-    {"leaders", BalanceLeaders, {"majority", "rescue", "members"}, Concern::kTuning},
+    {"leaders", BalanceLeaders, {"outage", "members"}, Concern::kTuning},
     {"tidy", TidyObjects, {"objects", "proxies"}, Concern::kTuning},
 };
 

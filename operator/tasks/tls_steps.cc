@@ -35,7 +35,7 @@ std::vector<TlsUser> TlsUsers(const Scope& scope) {
   std::vector<TlsUser> users;
   for (const kube::Kind& kind : {kube::kStatefulSet, kube::kDeployment, kube::kPod}) {
     for (const kube::Object& object : scope.store.Of(kind, scope.cluster.ns, scope.cluster.name)) {
-      if (resources::IsOfBackups(*object)) continue;
+      if (resources::IsOfBackups(*object) || resources::IsPlaceholder(*object)) continue;
       const bool pod = kind == kube::kPod;
       if (pod ? HasEnded(*object) : kube::At<int>(*object, "/spec/replicas", 0) == 0) continue;
       users.push_back(
@@ -105,8 +105,8 @@ bool HasClientFiles(const Scope& scope, const PodTls& tls) {
          (!tls.client_certificates || files.contains(resources::kClientsTrustFile));
 }
 
-// The TLS of the templates, or else of the pods. Of servers that differ, the step nearest to
-// `wanted` counts. A part that has neither is as wanted.
+// The TLS of the templates and the pods. Of servers that differ, the step nearest to `wanted`
+// counts. A part that has neither is as wanted.
 PodTls PresentTls(const Scope& scope, const PodTls& wanted) {
   const std::vector<TlsUser> users = TlsUsers(scope);
   PodTls present = wanted;
@@ -114,7 +114,7 @@ PodTls PresentTls(const Scope& scope, const PodTls& wanted) {
   if (proxy != users.end()) present = proxy->tls;
   const TlsUser* nearest = nullptr;
   for (const TlsUser& user : users) {
-    if (user.proxy || (nearest != nullptr && nearest->is_template && !user.is_template)) continue;
+    if (user.proxy) continue;
     if (nearest == nullptr ||
         Distance(user.tls.step, wanted.step) < Distance(nearest->tls.step, wanted.step)) {
       nearest = &user;

@@ -10,6 +10,7 @@
 #include "operator/resources/quantity.h"
 #include "operator/tasks/claim_templates.h"
 #include "operator/tasks/objects.h"
+#include "operator/tasks/restarting/templates.h"
 #include "operator/tasks/rollouts.h"
 #include "operator/tasks/tasks.h"
 
@@ -126,6 +127,23 @@ bool AwaitsTrialClaim(const Scope& scope, uint64_t gid) {
          });
 }
 
+// A policy may refuse new StatefulSets, and still let the old one be updated. A quota on their
+// number does not count, because the old one makes room.
+Outcome CheckSuccessor(Scope& scope, uint64_t gid) {
+  // This saves the pod template for the successor.
+  if (Outcome outcome = ApplyGroup(scope, gid); !outcome.done()) return outcome;
+  const std::vector<resources::Desired> objects = ServerObjects(scope, gid);
+  const auto& set = *std::ranges::find(objects, kube::kStatefulSet, &resources::Desired::kind);
+  const absl::Status status = scope.api.TryCreate(set.kind, set.object);
+  if (status.ok() || absl::IsAlreadyExists(status) ||
+      status.message().find("count/statefulsets") != std::string::npos) {
+    return Done();
+  }
+  Outcome refused = Refused(set, status);
+  refused.message += ". New storage settings need a new StatefulSet: allow that, or set them back";
+  return refused;
+}
+
 // A claim template cannot change. So the StatefulSet is deleted without its pods, and the next one
 // adopts them.
 Outcome RenewClaimTemplate(Scope& scope, uint64_t gid) {
@@ -135,8 +153,8 @@ Outcome RenewClaimTemplate(Scope& scope, uint64_t gid) {
   if (MakesClaimsWith(scope, gid, storage) || AwaitsTrialClaim(scope, gid)) {
     return DeleteStaleClaims(scope, gid, kube::PartAt(*set, "/spec/volumeClaimTemplates/0"));
   }
-  // Its successor could be refused too.
   if (!MakesNewPods(scope, gid)) return Done();
+  if (Outcome outcome = CheckSuccessor(scope, gid); !outcome.done()) return outcome;
   const absl::Status status = DeleteObject(scope, kube::kStatefulSet, *set, {.orphan = true});
   if (!status.ok()) return ApiError(status);
   return Wait(

@@ -1,5 +1,4 @@
-// Gives up the volume of a member that cannot come back. Its StatefulSet then makes a new claim and
-// pod, and KeepMembers puts the empty server in the member's place.
+// Finds the members that cannot come back, and decides which one is replaced next.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -14,6 +13,7 @@
 #include "operator/tasks/claim_templates.h"
 #include "operator/tasks/nodes.h"
 #include "operator/tasks/objects.h"
+#include "operator/tasks/replacing/replacement.h"
 #include "operator/tasks/tasks.h"
 #include "pkg/base/log_trouble.h"
 #include "pkg/base/status.h"
@@ -23,16 +23,26 @@
 namespace kdb::tasks {
 namespace {
 
-struct Loss {
-  const Server* server;
-  std::string why;
+struct Loss : Replacement {
   int64_t due_millis = 0;  // by the wall clock
-  bool node_is_lost = false;
-  bool begun = false;  // its claim is being deleted
+  bool begun = false;      // its claim is being deleted
 };
 
 int64_t DueAt(const Scope& scope, const Absence& absence) {
   return absence.since_millis + scope.cluster.replacement_delay->count();
+}
+
+// After an outage, the last node gets the whole delay to follow the others.
+Loss LossOfNode(const Scope& scope, const Server& server, Absence absence) {
+  const auto& majorities = scope.memory.majority_since_millis;
+  const auto majority = majorities.find(server.gid);
+  const bool is_member = scope.IsMember(server);
+  if (majority != majorities.end()) {
+    absence.since_millis = std::max(absence.since_millis, majority->second);
+  }
+  return {
+      {&server, is_member ? Replacement::Cause::kLost : Replacement::Cause::kUseless, absence.what},
+      DueAt(scope, absence)};
 }
 
 absl::StatusOr<std::optional<Loss>> FindLoss(const Scope& scope, const Server& server) {
@@ -41,16 +51,16 @@ absl::StatusOr<std::optional<Loss>> FindLoss(const Scope& scope, const Server& s
   if (pod == nullptr) return std::nullopt;
   std::optional<Absence> absence = server.status ? std::nullopt : AbsenceOfNode(scope, *pod);
   if (claim != nullptr && kube::IsDeleting(*claim)) {
-    return Loss{&server, "its PVC is being deleted", 0, absence.has_value(), true};
+    return Loss{{.server = &server, .why = "its PVC is being deleted"}, 0, true};
   }
   if (!scope.cluster.replacement_delay) return std::nullopt;
   if (server.IsQuarantined())
-    return Loss{&server, "it is quarantined: " + server.status->trouble()};
+    return Loss{{.server = &server, .why = "it is quarantined: " + server.status->trouble()}};
   if (!absence && claim != nullptr) {
     KDB_ASSIGN_OR_RETURN(absence, AbsenceOfVolume(scope, *pod, *claim));
   }
   if (!absence) return std::nullopt;
-  return Loss{&server, absence->what, DueAt(scope, *absence), true};
+  return LossOfNode(scope, server, *absence);
 }
 
 // Only a person may give up such a volume. The claim gets a mark, because the server may stop.
@@ -77,87 +87,22 @@ Outcome CheckHasNoLostWrites(const Scope& scope, const Server& server) {
                           server.pod, shard::GroupName(server.gid), name));
 }
 
-// The claim goes first. It stays until the pod is gone, so the next pod cannot use it. A server
-// that still runs on a lost node does no harm: its member id is never used again.
-Outcome DiscardVolume(Scope& scope, const Loss& loss) {
-  const Server& server = *loss.server;
-  const kube::Object claim = scope.ClaimOf(server);
-  const kube::Object pod = scope.PodOf(server);
-  if (claim == nullptr) {
-    return Wait("ReplacingMember",
-                fmt::format("{} must be replaced, because {}. The operator did not create its PVC: "
-                            "delete {} and the pod",
-                            server.pod, loss.why, resources::ClaimName(server.pod)),
-                OnPod(server.pod));
-  }
-  absl::Status status = DeleteObject(scope, kube::kVolumeClaim, *claim);
-  if (status.ok() && pod != nullptr) {
-    status = loss.node_is_lost ? DeleteObject(scope, kube::kPod, *pod, {.force = true})
-                               : TakePod(scope, *pod);
-  }
-  if (!status.ok()) return Retry("ReplacingMember", status);
-  return Wait("ReplacingMember",
-              fmt::format("{} gets a new volume, because {}", server.pod, loss.why),
-              OnPod(server.pod));
-}
-
-// It is quarantined, but its leader still hears it (pkg/member/log_voter.h).
-bool OnlyVotes(const Scope& scope, const Server& server) {
-  if (!server.IsQuarantined()) return false;
-  const kube::Object claim = scope.ClaimOf(server);
-  if (claim != nullptr && kube::IsDeleting(*claim)) return false;
-  for (const Server* leader : scope.Group(server.gid)) {
-    if (!leader->Leads()) continue;
-    for (const auto& member : leader->status->progress()) {
-      if (member.id() == server.status->member_id()) return member.active() && !member.learner();
-    }
-  }
-  return false;
-}
-
-// The catalog may not show a promotion yet.
-int64_t MostVoters(const Scope& scope, const catalog::Group& group) {
-  int64_t voters =
-      group.members_size() -
-      std::ranges::count(group.members(), catalog::Member::LEARNER, &catalog::Member::role);
-  for (const Server* leader : scope.Group(group.gid())) {
-    if (!leader->Leads()) continue;
-    voters = std::max<int64_t>(voters, std::ranges::count(leader->status->progress(), false,
-                                                          &shardpb::MemberStatus::learner));
-  }
-  return voters;
-}
-
 // A member that is neither well nor lost may be the last replacement, which must end first.
 Outcome CheckOthers(const Scope& scope, const catalog::Group& group,
                     const std::vector<Loss>& losses) {
   const Loss& first = losses.front();
-  int64_t well = 0;
-  const Server* unwell = nullptr;
-  std::string also_lost;
   for (const Server* server : scope.Group(group.gid())) {
-    if (server == first.server || !scope.IsMember(*server)) continue;
     const auto is_lost = [&](const Loss& loss) { return loss.server == server; };
-    // A vote without a state is enough to replace a member that is down.
-    if (scope.KeepsUp(*server) || (!first.server->status && OnlyVotes(scope, *server))) {
-      ++well;
-    } else if (std::none_of(losses.begin(), losses.end(), is_lost)) {
-      unwell = server;
-    } else {
-      also_lost += fmt::format(", and {} is unavailable too", server->pod);
+    if (!scope.IsMember(*server) || HelpsToReplace(scope, *server, *first.server) ||
+        std::ranges::any_of(losses, is_lost)) {
+      continue;
     }
-  }
-  if (unwell != nullptr) {
     return Wait(
         "ReplacingMember",
-        fmt::format("{} will be replaced when {} works again", first.server->pod, unwell->pod),
-        OnPod(unwell->pod));
+        fmt::format("{} will be replaced when {} works again", first.server->pod, server->pod),
+        OnPod(server->pod));
   }
-  if (2 * well > MostVoters(scope, group)) return Done();
-  return Fail("NoMajority",
-              fmt::format("{} cannot be replaced, although {}: {} has no majority without it{}. "
-                          "Bring members back, or restore a backup",
-                          first.server->pod, first.why, shard::GroupName(group.gid()), also_lost));
+  return CheckMajority(scope, first);
 }
 
 // Replicas were lowered and raised again before the claim was deleted. Its data is of no use.
@@ -171,13 +116,13 @@ bool WasRemoved(const Scope& scope, const Server& server) {
 Outcome RepairNewcomer(Scope& scope, const Server& server) {
   if (Outcome kept = CheckHasNoLostWrites(scope, server); !kept.done()) return kept;
   if (WasRemoved(scope, server))
-    return DiscardVolume(scope, {&server, "it was removed from its group"});
+    return ReplaceVolume(scope, {.server = &server, .why = "it was removed from its group"});
   const bool unjoined = scope.moves && scope.FindGroup(server.gid) == nullptr;
   if (server.status || (!unjoined && !scope.MembersAreCertain(server.gid))) return Done();
   const absl::StatusOr<std::optional<Loss>> loss = FindLoss(scope, server);
   if (!loss.ok()) return ApiError(loss.status());
   if (!loss->has_value() || (*loss)->due_millis > scope.wall_millis) return Done();
-  return DiscardVolume(scope, **loss);
+  return ReplaceVolume(scope, **loss);
 }
 
 Outcome RepairGroup(Scope& scope, const catalog::Group& group) {
@@ -211,21 +156,24 @@ Outcome RepairGroup(Scope& scope, const catalog::Group& group) {
                                              absl::UTCTimeZone())),
                 {.kind = kube::kPod, .name = first.server->pod, .due_millis = first.due_millis});
   }
-  return others.done() ? DiscardVolume(scope, first) : others;
+  return others.done() ? ReplaceVolume(scope, first) : others;
 }
 
 }  // namespace
 
 Outcome RepairMembers(Scope& scope) {
+  const auto may_start = [&](uint64_t gid) {
+    return scope.activities.Blocker(Activity::kRepair, gid) == nullptr;
+  };
   Outcome worst;
   for (const catalog::Group* group : scope.AllGroups()) {
-    if (!shard::HasJoined(*group) || scope.outage.groups.contains(group->gid())) continue;
+    if (!shard::HasJoined(*group) || !may_start(group->gid())) continue;
     KeepWorse(RepairGroup(scope, *group), &worst);
   }
   for (const Server& server : scope.servers) {
     if (scope.IsMember(server) || server.ordinal >= scope.cluster.ServersOf(server.gid).replicas)
       continue;
-    if (scope.outage.groups.contains(server.gid)) continue;
+    if (!may_start(server.gid)) continue;
     KeepWorse(RepairNewcomer(scope, server), &worst);
   }
   return worst;

@@ -11,26 +11,14 @@
 #include "operator/resources/quantity.h"
 #include "operator/tasks/claim_templates.h"
 #include "operator/tasks/jobs.h"
-#include "operator/tasks/nodes.h"
-#include "operator/tasks/pods.h"
-#include "operator/tasks/replacing/member_moves.h"
-#include "operator/tasks/rollouts.h"
+#include "operator/tasks/replacing/placeholders.h"
+#include "operator/tasks/replacing/replacement.h"
 #include "operator/tasks/tasks.h"
 #include "pkg/base/status.h"
 #include "pkg/shard/group_name.h"
 
 namespace kdb::tasks {
 namespace {
-
-// docs/scaling.md has the rule: twice the data, and the log. Small volumes keep less log.
-bool HasRoom(uint64_t volume_bytes, uint64_t data_bytes) {
-  constexpr uint64_t kLogBytes = uint64_t{4} << 30;
-  return 2 * data_bytes + std::min(kLogBytes, volume_bytes / 4) <= volume_bytes;
-}
-
-std::string StorageField(uint64_t gid) {
-  return gid == 0 ? "spec.meta.storage" : "spec.shards.storage";
-}
 
 bool NeedsOtherVolume(const Scope& scope, const Server& server) {
   const api::Servers& spec = scope.cluster.ServersOf(server.gid);
@@ -43,21 +31,6 @@ bool NeedsOtherVolume(const Scope& scope, const Server& server) {
 bool GroupStays(const Scope& scope, uint64_t gid) {
   return (gid == 0 || scope.roster.chosen.contains(gid)) && scope.IsCore(gid) &&
          !scope.outage.IsGivenUp(gid);
-}
-
-// The claims do not show the last move: it lasts until its member votes again. A pod that is stuck
-// does not count, because fewer groups may be the way out.
-bool SomeMemberReturns(const Scope& scope) {
-  const Gids vital = scope.VitalGroups();
-  return std::ranges::any_of(scope.servers, [&](const Server& server) {
-    if (!vital.contains(server.gid) || !GroupStays(scope, server.gid) ||
-        server.ordinal >= scope.cluster.ServersOf(server.gid).replicas) {
-      return false;
-    }
-    const kube::Object pod = scope.PodOf(server);
-    const bool stuck = pod != nullptr && (ProblemOf(*pod) || AbsenceOfNode(scope, *pod));
-    return !stuck && (scope.LosesVolume(server) || !scope.Votes(server));
-  });
 }
 
 // Returns the next member to move in each group that stays. Leaders go last.
@@ -151,58 +124,44 @@ absl::StatusOr<const Server*> FindStranded(const Scope& scope) {
   return nullptr;
 }
 
-// Finds what can be known before a volume is given up.
-Outcome CheckNewVolume(const Scope& scope, const Server& server) {
-  const api::Servers& spec = scope.cluster.ServersOf(server.gid);
-  const std::string field = StorageField(server.gid);
-  if (spec.replicas < 3) {
-    return Fail("TooFewMembers", fmt::format("{} needs three replicas to move a member: raise the "
-                                             "number of replicas, or set {} back",
-                                             shard::GroupName(server.gid), field));
-  }
-  const uint64_t bytes = server.status ? server.status->bytes() : 0;
-  const uint64_t size = resources::ParseQuantity(spec.storage_size).value_or(0);
-  const kube::Object claim = scope.ClaimOf(server);
-  if (claim == nullptr) return Done();  // the store changes during a pass
-  const bool shrinks = std::min(RequestOf(*claim), CapacityOf(*claim)) > size;
-  // A local volume may hold more than its claim asks for.
-  if (shrinks ? !HasRoom(size, bytes) : bytes >= size) {
-    return Fail("NoRoom", fmt::format("{} is too small for the data of {}: raise {}.size to twice "
-                                      "the data, plus 4Gi for the log",
-                                      spec.storage_size, shard::GroupName(server.gid), field));
-  }
-  if (spec.storage_class.empty()) return Done();
-  const absl::StatusOr<bool> exists = ClassExists(scope, spec.storage_class);
-  if (!exists.ok()) return ApiError(exists.status());
-  if (*exists) return Done();
-  return Fail("StorageClassMissing",
-              fmt::format("there is no StorageClass {}: create it, or set {}.className back",
-                          spec.storage_class, field));
+Replacement ForStorage(const Server& server) {
+  return {&server, Replacement::Cause::kStorage, StorageField(server.gid) + " has changed"};
 }
 
-Outcome MoveToNewVolume(Scope& scope, const Server& server) {
-  if (!MakesClaimsWith(scope, server.gid, std::nullopt) || !MakesNewPods(scope, server.gid)) {
-    const std::string set = resources::ServersName(scope.cluster, server.gid);
-    return Wait("MovingMembers", fmt::format("StatefulSet {} gets the new storage", set),
-                {kube::kStatefulSet, set});
+// Finds what can be known before the first member moves.
+Outcome CheckStorageMove(const Scope& scope, const Server& server) {
+  if (scope.cluster.ServersOf(server.gid).replicas >= 3) {
+    return CheckNewVolume(scope, ForStorage(server));
   }
-  return GiveUpVolume(scope, server, "as " + StorageField(server.gid) + " says");
+  return Fail(
+      "TooFewMembers",
+      fmt::format(
+          "{} needs three replicas to move a member: raise the number of replicas, or set {} back",
+          shard::GroupName(server.gid), StorageField(server.gid)));
 }
 
 Outcome RunTrial(Scope& scope, const Server& server) {
   for (const uint64_t gid : scope.VitalGroups()) {
     if (Outcome outcome = AwaitWholeGroup(scope, gid); !outcome.done()) return outcome;
   }
-  if (Outcome outcome = AwaitWholeGroup(scope, server.gid); !outcome.done()) return outcome;
-  scope.memory.trial_group = server.gid;
-  return MoveToNewVolume(scope, server);
+  return ReplaceVolume(scope, ForStorage(server));
+}
+
+Outcome MoveNextMembers(Scope& scope, const std::map<uint64_t, const Server*>& next) {
+  for (const auto& [gid, server] : next) {
+    if (StorageBeforeTrial(scope, gid)) return RunTrial(scope, *server);
+  }
+  Outcome worst;
+  for (const auto& [gid, server] : next) {
+    KeepWorse(ReplaceVolume(scope, ForStorage(*server)), &worst);
+  }
+  return worst;
 }
 
 }  // namespace
 
 Outcome MoveToNewVolumes(Scope& scope) {
   if (!scope.cluster.move_members) return Done();
-  scope.members_move = SomeMemberReturns(scope);
   const absl::StatusOr<const Server*> found = FindStranded(scope);
   if (!found.ok()) return ApiError(found.status());
   // It has no volume to lose, and its group cannot become whole first.
@@ -215,21 +174,17 @@ Outcome MoveToNewVolumes(Scope& scope) {
   const std::map<uint64_t, const Server*> next = NextMembers(scope);
   if (next.empty()) return Done();
   for (const auto& [gid, server] : next) {
-    if (Outcome outcome = CheckNewVolume(scope, *server); !outcome.done()) return outcome;
+    if (Outcome outcome = CheckStorageMove(scope, *server); !outcome.done()) return outcome;
   }
   if (Outcome outcome = CheckClassIsGranted(scope); !outcome.done()) return outcome;
   if (Outcome outcome = CheckSizeIsGranted(scope); !outcome.done()) return outcome;
-  if (Outcome outcome = AwaitCalm(scope); !outcome.done()) return outcome;
-  scope.members_move = true;
-  for (const auto& [gid, server] : next) {
-    if (StorageBeforeTrial(scope, gid)) return RunTrial(scope, *server);
+  Outcome outcome = scope.activities.Await(Activity::kMemberMove, "MovingMembers");
+  if (!outcome.done()) return outcome;
+  outcome = MoveNextMembers(scope, next);
+  if (outcome.reason != kNoPlace) {
+    scope.activities.Add({Activity::kMoveSeries, "the members to move"});
   }
-  Outcome worst;
-  for (const auto& [gid, server] : next) {
-    const Outcome whole = AwaitWholeGroup(scope, gid);
-    KeepWorse(whole.done() ? MoveToNewVolume(scope, *server) : whole, &worst);
-  }
-  return worst;
+  return outcome;
 }
 
 }  // namespace kdb::tasks

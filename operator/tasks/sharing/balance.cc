@@ -3,7 +3,6 @@
 #include <chrono>
 #include <string>
 
-#include "operator/tasks/rollouts.h"
 #include "operator/tasks/scaling_checks.h"
 #include "operator/tasks/tasks.h"
 
@@ -14,10 +13,10 @@ namespace {
 constexpr std::chrono::milliseconds kBalancePause{60'000};
 
 // Empty: meta may move slots.
-std::string ReasonToPause(const Scope& scope) {
-  if (scope.catalog->has_rescue()) return "a quorum-loss recovery is under way";
-  if (!scope.outage.groups.empty()) return "a group has no majority";
-  if (PendingRestart(scope)) return "pods are restarting";
+std::string PauseText(const Scope& scope) {
+  if (const RunningActivity* blocker = scope.activities.Blocker(Activity::kSlotMigration)) {
+    return DescribeActivity(blocker->activity);
+  }
   return scope.roster.chosen == scope.roster.core ? "" : "the number of groups is changing";
 }
 
@@ -39,7 +38,7 @@ Outcome KeepBalance(Scope& scope) {
   if (!scope.moves) return Done();  // meta has no leader, so nothing balances
   const bool is_on = scope.catalog->balance().on();
   const bool wanted = ShouldBalance(sharing, is_on);
-  const std::string pause = wanted ? ReasonToPause(scope) : "";
+  const std::string pause = wanted ? PauseText(scope) : "";
   if (wanted == is_on && pause.empty()) return Done();
   metapb::SetBalanceRequest request;
   if (wanted != is_on) request.set_on(wanted);
