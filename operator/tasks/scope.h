@@ -84,6 +84,7 @@ struct Memory {
   std::map<std::string, std::chrono::nanoseconds> missing_since;
   // By component and stamp: when a canary failed, and got the previous template back.
   std::map<std::string, std::chrono::nanoseconds> failed_templates;
+  std::string failed_canary;  // the last such pod
 };
 
 // A server that should run: of meta (gid 0) or a shard group.

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -104,12 +105,11 @@ Outcome RestartServers(Scope& scope) {
                             outdated.size(), server.pod, awaited),
                 OnPod(server.pod, ProgressOfRoll(scope)));
   }
-  // Meta goes last, and in each group the leader.
-  const auto& [server, pod] =
-      *std::min_element(outdated.begin(), outdated.end(), [](const auto& a, const auto& b) {
-        return std::pair(a.first->gid == 0, a.first->Leads()) <
-               std::pair(b.first->gid == 0, b.first->Leads());
-      });
+  // Meta goes last, and in each group the leader. A bad template stops the same member again.
+  const auto& [server, pod] = *std::ranges::min_element(outdated, {}, [&](const auto& one) {
+    return std::tuple(one.first->gid == 0, one.first->Leads(),
+                      one.first->pod != scope.memory.failed_canary);
+  });
   if (!MakesNewPods(scope, server->gid) || HasCanary(scope, server->gid)) {
     return Wait("Restarting", "waiting for Kubernetes to apply the new template",
                 {kube::kStatefulSet, resources::ServersName(scope.cluster, server->gid)});

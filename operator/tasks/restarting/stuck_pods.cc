@@ -151,7 +151,10 @@ Outcome TakeBackPod(Scope& scope, uint64_t gid, const std::optional<std::string>
       continue;
     }
     const bool has_failed = previous && NeedsPreviousTemplate(scope, *server, *pod, *previous);
-    if (has_failed) scope.memory.failed_templates[TemplateKey(scope, gid)] = scope.now;
+    if (has_failed) {
+      scope.memory.failed_templates[TemplateKey(scope, gid)] = scope.now;
+      scope.memory.failed_canary = server->pod;
+    }
     if (has_failed || HasStaleSpread(scope, *server, *pod))
       return RecreatePod(scope, *server, *pod);
   }
