@@ -11,11 +11,9 @@ func moveMembers(e *env) {
 	e.run(append([]string{"kubectl", "cordon"}, workers[1:]...)...)
 	e.create(nil)
 	e.run(uncordon...)
-	e.awaitMessage("my", "FaultTolerant", "TooFewNodes", "moveMembers")
 	t := e.startTraffic()
 
-	e.patch(spec{"moveMembers": true})
-	e.awaitMessage("my", "FaultTolerant", "Spread", "")
+	e.spreadAgain()
 	e.awaitWhole(allPods)
 
 	e.patch(spec{"shards": spec{"storage": spec{"className": class, "size": "5Gi"}}})

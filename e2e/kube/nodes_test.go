@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-const fullStrengthLimit = 180 * time.Second
+// The new operator starts the replacement delay again for the group that it has yet to repair.
+const fullStrengthLimit = 240 * time.Second
 
 // atEnd runs commands that undo a change of the Kubernetes cluster, however the case ends.
 func (e *env) atEnd(commands ...[]string) {
