@@ -76,6 +76,8 @@ void Promises::OnDelete(const kube::Kind& kind, const Json& object) {
   if (world_.actor != Actor::kOperator) {
     if (kind == kube::kStatefulSet) sets_with_good_template_.erase(NameOf(object));
     if (kind == kube::kCluster) sets_with_good_template_.clear();
+    // A new StatefulSet gets its constraint from the Service, or after its pods have nodes.
+    if (kind == kube::kCluster || kind == kube::kService) required_ = nullptr;
     return;
   }
   const catalog::Member* voter = kind == kube::kVolumeClaim ? VoterOn(world_, object) : nullptr;

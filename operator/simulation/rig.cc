@@ -213,7 +213,8 @@ void Rig::NoteStatus() {
     const std::string message = kube::TextAt(condition, "/message");
     if (type == std::string_view("FaultTolerant") && reason.ends_with("Unavailable")) continue;
     if (std::exchange(noted_[type], reason + message) == reason + message) continue;
-    if (std::string_view(type) == "Progressing" && Condition("Ready")["message"] == message)
+    if (std::string_view(type) == "Progressing" &&
+        kube::TextAt(Condition("Ready"), "/message") == message)
       continue;
     world_.Note(
         fmt::format("  {} {} {}: {}", type, kube::TextAt(condition, "/status"), reason, message));

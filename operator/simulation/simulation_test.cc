@@ -23,7 +23,8 @@ Report RunSeed(uint64_t seed) {
 TEST(OperatorSimulation, SeedsPass) {
   const uint64_t first = NumberIn("KDB_FIRST_SEED", 1), seeds = NumberIn("KDB_SEEDS", 50);
   for (uint64_t seed = first; seed < first + seeds; ++seed) {
-    const Report report = RunSeed(seed);
+    Report report;
+    EXPECT_NO_THROW(report = RunSeed(seed)) << "KDB_FIRST_SEED=" << seed;
     if (seeds == 1) fmt::print("{}\n", fmt::join(report.trace, "\n"));
     EXPECT_TRUE(report.violation.empty())
         << fmt::format("KDB_FIRST_SEED={} KDB_SEEDS=1: {}", seed, report.violation);
