@@ -59,6 +59,9 @@ void AddSettings(config::Settings& s, Flags* f) {
   s.Add("password-file", &f->proxy.password_file,
         "File with the default user's passwords, one per line, reloaded when it changes; empty: no "
         "password");
+  s.Add("extra-password-file", &f->proxy.extra_password_file,
+        "File with more passwords beside those of password-file; it may be missing or empty");
+  s.AcceptVariable("extra-password-file");
   s.AddPhrases(
       "disable-commands", &f->disabled_commands,
       "Commands that no user may run, even in transactions and scripts, comma-separated, as in "

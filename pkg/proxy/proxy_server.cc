@@ -41,7 +41,7 @@ ProxyServer::ProxyServer(const ProxyOptions& options, const Clock& clock, Random
       random_(random),
       registry_(metrics),
       logger_(std::move(logger)),
-      passwords_(options.password_file, logger_),
+      passwords_(options.password_file, logger_, options.extra_password_file),
       users_(
           passwords_, logger_, [this] { OnUsersChanged(); }, options_.disabled_commands),
       denials_(clock, metrics, logger_),

@@ -39,6 +39,7 @@ struct ProxyOptions {
   std::string name = "kdb-proxy";       // for the shards' logs
   std::string version = "0.0.0";        // for INFO
   std::string password_file;  // empty: no password. Every line is one; read again when it changes
+  std::string extra_password_file;             // has more passwords, and may be missing
   std::vector<std::string> disabled_commands;  // from acl::ParseDisabledCommands
   std::string redis_mode = "standalone";       // or "cluster"
   std::string cluster_announce;  // host:port for clients of Redis Cluster; empty: the socket's own

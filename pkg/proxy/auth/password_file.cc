@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <fstream>
 #include <sstream>
 #include <utility>
@@ -32,10 +33,18 @@ std::vector<std::string> PasswordsIn(std::string_view text) {
   return passwords;
 }
 
+void AddExtraPasswords(const std::string& path, std::vector<std::string>* passwords) {
+  std::ostringstream content;
+  if (!path.empty()) content << std::ifstream(path, std::ios::binary).rdbuf();
+  for (std::string& extra : PasswordsIn(TextOf(content.view()).value_or(""))) {
+    if (std::ranges::count(*passwords, extra) == 0) passwords->push_back(std::move(extra));
+  }
+}
+
 }  // namespace
 
-Passwords::Passwords(std::string path, obs::Logger logger)
-    : path_(std::move(path)), logger_(std::move(logger)) {}
+Passwords::Passwords(std::string path, obs::Logger logger, std::string extra_path)
+    : path_(std::move(path)), extra_path_(std::move(extra_path)), logger_(std::move(logger)) {}
 
 absl::Status Passwords::Reload() {
   if (path_.empty()) return absl::OkStatus();
@@ -51,10 +60,10 @@ absl::Status Passwords::Reload() {
   if (valid.empty()) {
     return absl::InvalidArgumentError(fmt::format("password file {}: has no password", path_));
   }
+  AddExtraPasswords(extra_path_, &valid);
   MutexLock lock(mu_);
-  if (content.str() == content_) return absl::OkStatus();
-  bool first = content_.empty();
-  content_ = content.str();
+  if (valid == valid_) return absl::OkStatus();
+  const bool first = valid_.empty();
   valid_ = std::move(valid);
   if (!IsUtf8(*text)) {
     logger_->warn(

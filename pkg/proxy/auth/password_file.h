@@ -16,8 +16,9 @@ namespace kdb::proxy {
 // Thread-safe.
 class Passwords {
  public:
-  // `path` empty: no password is needed.
-  Passwords(std::string path, obs::Logger logger);
+  // `path` empty: no password is needed. The file `extra_path` has more passwords, and may be
+  // missing or empty.
+  Passwords(std::string path, obs::Logger logger, std::string extra_path = "");
 
   // Reads the file if it changed since. On an error the passwords stay as they are; before the
   // first success nobody gets in.
@@ -31,11 +32,11 @@ class Passwords {
 
  private:
   const std::string path_;
+  const std::string extra_path_;
   const obs::Logger logger_;
 
   mutable Mutex mu_;
   std::vector<std::string> valid_ ABSL_GUARDED_BY(mu_);
-  std::string content_ ABSL_GUARDED_BY(mu_);
   std::string logged_error_ ABSL_GUARDED_BY(mu_);  // that lasts
 };
 

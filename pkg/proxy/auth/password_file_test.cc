@@ -102,5 +102,20 @@ TEST_F(PasswordsTest, OtherBytesThanUtf8AreTakenAsTheyAre) {
       << log_.str();
 }
 
+TEST_F(PasswordsTest, AnExtraFileAddsPasswordsWhileItExists) {
+  const std::string extra = directory_ / "extra";
+  Passwords both(path_, obs::NullLogger(), extra);
+  Write("new");
+  std::ofstream(extra) << "old\nnew";
+  ASSERT_TRUE(both.Reload().ok());
+  EXPECT_TRUE(both.Accepts("old"));
+  EXPECT_EQ(both.Hashes().size(), 2u);
+  std::remove(extra.c_str());
+  ASSERT_TRUE(both.Reload().ok());
+  EXPECT_FALSE(both.Accepts("old"));
+  EXPECT_FALSE(both.Accepts(""));
+  EXPECT_TRUE(both.Accepts("new"));
+}
+
 }  // namespace
 }  // namespace kdb::proxy
