@@ -66,11 +66,14 @@ func (e *env) installRelease(r release, options ...string) {
 		"--set=proxy.service.type=NodePort,image=" + r.image()}, options...)...)
 }
 
+// A new operator may restart the archiver.
+const serversAndProxies = ofMy + ",app.kubernetes.io/component in (meta,shard,proxy)"
+
 // expectSamePods gives a new operator time to act. It must keep these pods, and have nothing left to do.
 func (e *env) expectSamePods(old map[string]string) {
 	e.Helper()
 	e.sleep(aftermath)
-	if now := e.podUIDs(ofMy); !reflect.DeepEqual(now, old) || e.kdb("my").Unfinished() != "" {
+	if now := e.podUIDs(serversAndProxies); !reflect.DeepEqual(now, old) || e.kdb("my").Unfinished() != "" {
 		e.Fatalf("the new operator restarts pods: %v were %v; %s", now, old, e.kdb("my").Unfinished())
 	}
 }
@@ -82,12 +85,13 @@ func upgradePreviousOperator(e *env) {
 	e.installRelease(previousRelease, "--set=backup.store.claimName=backups,backup.schedule=,tls.cluster=true")
 	e.awaitWhole(allPods + 1)
 	t := e.startTraffic()
-	old := e.podUIDs(ofMy)
+	old := e.podUIDs(serversAndProxies)
 
 	e.useOperator(e.root)
 	e.awaitField("kdb/my", ".status.declaredTLS") // the previous one does not write this
 	e.until(recovery, "the new operator has finished", func() string { return e.kdb("my").Unfinished() })
 	e.expectSamePods(old)
+	e.awaitWhole(allPods + 1)
 	t.finish()
 	t.noErrors()
 }
@@ -98,7 +102,7 @@ func upgradeFromOldRelease(e *env) {
 	e.installRelease(oldRelease)
 	e.awaitWhole(allPods)
 	t := e.startTraffic()
-	old := e.podUIDs(ofMy)
+	old := e.podUIDs(serversAndProxies)
 
 	e.useOperator(e.root, "--set-json=podSecurityContext="+e.json(spec{"runAsUser": randomID, "runAsGroup": 0}))
 	e.until(recovery, "the new operator has written a status", func() string {

@@ -44,13 +44,32 @@ TEST_F(CloudTest, TheArchitectureIsRecordedWithoutARestartAndOutlastsHibernation
 
 TEST_F(CloudTest, AnotherArchitectureMigratesTheSlotsToNewGroups) {
   Found(1);
+  const auto pods = PodUids();
   PatchSpec(R"({"shards": {"podTemplate": {"spec":
       {"nodeSelector": {"kubernetes.io/arch": "arm64"}}}}})");
-  Rounds(20);
-  EXPECT_EQ(SelectedBy(Get(kube::kPod, "my-shard-1-2")), "amd64");
+  Rounds(5);
+  EXPECT_THAT(PodUids(), ::testing::IsSupersetOf(pods));
   Converge();
   EXPECT_EQ(SlotsByGroup(), (Shares{{2, 1024}}));
   EXPECT_EQ(Status()["architectures"], (Json{{"2", "arm64"}}));
+}
+
+TEST_F(CloudTest, AGroupThatHasNotJoinedFollowsTheSpec) {
+  unschedulable_.insert("my-meta");
+  CreateCluster();
+  Rounds(3);
+  EXPECT_EQ(Status()["architectures"]["1"], "amd64");
+  PatchSpec(R"({"podTemplate": {"spec": {"nodeSelector": {"kubernetes.io/arch": "arm64"}}}})");
+  Rounds(2);
+  EXPECT_EQ(SelectedBy(Get(kube::kStatefulSet, "my-shard-1")["spec"]["template"]), "arm64");
+}
+
+TEST_F(CloudTest, APodThatMatchesNoNodeNamesItsArchitecture) {
+  Start();
+  Patch(kube::kPod, "my-shard-1-2", Json::parse(R"({"status": {"conditions": [
+      {"type": "PodScheduled", "reason": "Unschedulable", "message": "node affinity/selector"}]}})"));
+  Pass();
+  EXPECT_THAT(Message("Ready"), ::testing::HasSubstr("The group runs only on amd64"));
 }
 
 TEST_F(CloudTest, AnnotationsOfVolumesFollowTheSpecWithoutARestart) {

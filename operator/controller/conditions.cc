@@ -92,6 +92,23 @@ bool ExtraProxyLacksRoom(const Scope& scope, const tasks::Problem& cause) {
          proxy.max_unavailable == 0 && ReadyProxies(scope) >= proxy.replicas;
 }
 
+// The user may have chosen a pool of nodes with other processors.
+std::string AdviceOnArchitecture(const Scope& scope, const tasks::Problem& cause) {
+  if (cause.reason != "Unschedulable" ||
+      cause.message.find("affinity/selector") == std::string::npos)
+    return "";
+  for (const auto& [gid, name] : scope.cluster.architectures) {
+    if (cause.message.find(fmt::format("{}-", resources::ServersName(scope.cluster, gid))) ==
+        std::string::npos)
+      continue;
+    return fmt::format(
+        ". The group runs only on {}: for another architecture, set {} in the nodeSelector of "
+        "spec.shards.podTemplate",
+        name, api::kArchitectureLabel);
+  }
+  return "";
+}
+
 std::optional<tasks::Problem> FindCause(const Scope& scope) {
   tasks::Gids needed = scope.VitalGroups();
   std::erase_if(needed, [&](uint64_t gid) { return scope.outage.IsGivenUp(gid); });
@@ -99,6 +116,7 @@ std::optional<tasks::Problem> FindCause(const Scope& scope) {
   if (cause && ExtraProxyLacksRoom(scope, *cause)) {
     cause->message += ". To let an old proxy make room, set spec.proxy.maxUnavailable to 1";
   }
+  if (cause) cause->message += AdviceOnArchitecture(scope, *cause);
   return cause ? cause : FindFullDisk(scope);
 }
 

@@ -83,7 +83,28 @@ TEST_F(SecretsTest, AnotherSecretIsPublishedAfterTheProxiesHaveRestarted) {
   Pass();
   PassAfter(std::chrono::minutes(1));
   EXPECT_EQ(Published(), "old");
+  EXPECT_THAT(Message("Secure"), ::testing::HasSubstr("the old password stays valid"));
   Rounds(2);
+  EXPECT_EQ(Published(), "new");
+}
+
+TEST_F(SecretsTest, ADeletedConnectionSecretReturnsWithTheNewPassword) {
+  StartWithPassword();
+  WriteSecret("pw", {{"password", "new"}});
+  Pass();
+  Delete(kube::kSecret, "my-connection");
+  Pass();
+  EXPECT_EQ(Published(), "new");
+}
+
+TEST_F(SecretsTest, HibernationKeepsThePasswordAndWakingNeedsNoWait) {
+  StartWithPassword();
+  PatchSpec(R"({"hibernate": true})");
+  Rounds(8);
+  EXPECT_EQ(Published(), "old");
+  WriteSecret("pw", {{"password", "new"}});
+  PatchSpec(R"({"hibernate": false})");
+  Pass();
   EXPECT_EQ(Published(), "new");
 }
 

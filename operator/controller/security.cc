@@ -117,8 +117,8 @@ Condition Secure(const tasks::Scope& scope, const tasks::Pass& pass) {
   Condition secure =
       gaps.empty() ? SecureWithoutGaps(scope) : Condition{"False", gaps[0].reason, gaps[0].message};
   for (size_t i = 1; i < gaps.size(); ++i) secure.message += "; " + gaps[i].message;
-  for (const std::string& note :
-       {scope.memory.certificates.warning, pass.Of("rotation").message, NoteOnDefaultUser(scope)}) {
+  for (const std::string& note : {scope.memory.certificates.warning, pass.Of("rotation").message,
+                                  pass.Of("publish").message, NoteOnDefaultUser(scope)}) {
     if (!note.empty()) secure.message += "; " + note;
   }
   const api::Tls& tls = scope.cluster.tls;

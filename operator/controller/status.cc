@@ -203,7 +203,13 @@ void AddArchitectures(const Scope& scope, Json* status) {
   if (scope.catalog) {
     for (const uint64_t gid : scope.catalog->retired()) known.erase(gid);
   }
-  for (const auto& [gid, name] : known) (*status)["architectures"][std::to_string(gid)] = name;
+  const std::string& wanted = scope.cluster.architecture;
+  for (const auto& [gid, name] : known) {
+    // The first groups have no data until they join, so their pods can still follow the spec.
+    const bool is_free = scope.roster.founding && scope.FindGroup(gid) == nullptr;
+    if (is_free && !wanted.empty() && name != wanted) continue;
+    (*status)["architectures"][std::to_string(gid)] = name;
+  }
 }
 
 void AddUpgrade(const Scope& scope, Json* status) {

@@ -66,9 +66,10 @@ std::string WithSecretAdvice(const api::Cluster& cluster, const std::string& wha
       what, cluster.ns, cluster.PasswordSecret(), cluster.auth_key);
 }
 
-// Returns an empty string if the cluster has published no password.
+// Returns an empty string if the cluster has published no password. A person may delete the Secret
+// to revoke the old password at once.
 absl::StatusOr<std::string> PublishedPassword(const Scope& scope) {
-  if (scope.memory.published_password) return *scope.memory.published_password;
+  if (scope.memory.published_password == scope.password) return scope.password;
   const api::Cluster& cluster = scope.cluster;
   const auto secret = scope.api.Get(kube::kSecret, cluster.ns, resources::ConnectionName(cluster));
   if (!secret.ok() && !absl::IsNotFound(secret.status())) return secret.status();
@@ -109,7 +110,8 @@ Outcome RemindProxies(Scope& scope) {
         scope.api.Patch(kube::kPod, scope.cluster.ns, kube::NameOf(*pod), patch).status();
     if (!status.ok() && !absl::IsNotFound(status)) return ApiError(status);
   }
-  return Deferred("ChangingPassword", "the proxies are loading their passwords");
+  return Deferred("ChangingPassword",
+                  "the password is changing, and the old password may still be valid");
 }
 
 }  // namespace
@@ -160,7 +162,9 @@ Outcome ChangePassword(Scope& scope) {
   if (!unpublished) return Done();
   for (const kube::Object& pod : scope.ProxyPods()) {
     if (!IsReady(*pod) || !ReadsOtherPassword(scope.cluster, *pod)) continue;
-    return Deferred("ChangingPassword", "waiting for the restart of " + kube::NameOf(*pod));
+    return Deferred(
+        "ChangingPassword",
+        fmt::format("the old password stays valid until {} has restarted", kube::NameOf(*pod)));
   }
   if (Outcome outcome = PublishConnection(scope, scope.password); !outcome.done()) return outcome;
   // The proxies drop the old password when they load the published one.

@@ -184,6 +184,9 @@ spec:
                           maxProperties: 64
                           additionalProperties:
                             type: string
+                          x-kubernetes-validations:
+                            - rule: self.all(name, !name.startsWith('kdb.eraft.io/'))
+                              message: "the operator keeps its own records under kdb.eraft.io/: use other annotations"
                     resources: &resources
                       description: >-
                         CPU and memory of each pod, as in any container. By default a pod requests 100m of CPU and 256Mi of
