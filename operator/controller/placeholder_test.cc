@@ -78,7 +78,7 @@ TEST_F(PlaceholderTest, ANodeThatReturnsFirstCostsOnlyThePlaceholder) {
 
 TEST_F(PlaceholderTest, TheDelayStartsAgainWithTheMajorityAndWithANewOperator) {
   LoseMember();
-  auto second = servers_.servers.extract(AddressOf("my-shard-1-1"));
+  auto second = servers_.servers.extract(AddressOf("my-shard-1-0"));
   Pass();
   servers_.servers.insert(std::move(second));
   Pass();
@@ -90,6 +90,16 @@ TEST_F(PlaceholderTest, TheDelayStartsAgainWithTheMajorityAndWithANewOperator) {
   EXPECT_FALSE(Has(kube::kJob, kJob));
   PassAfter(seconds(1));
   EXPECT_TRUE(TestsStorage());
+}
+
+TEST_F(PlaceholderTest, APlaceholderOnANodeThatAnAutoscalerRemovesProvesNothing) {
+  LoseMember();
+  Rounds(1);
+  const Json taint = Json::parse(R"({"spec": {"taints": [{"key": "x", "effect": "NoSchedule"}]}})");
+  ASSERT_TRUE(api_.Patch(kube::kNode, "", "node-4", taint).ok());
+  Pass();
+  EXPECT_THAT(DeletedClaims(), IsEmpty());
+  EXPECT_FALSE(Has(kube::kJob, kJob));
 }
 
 TEST_F(PlaceholderTest, DataThatDoesNotFitKeepsTheVolume) {

@@ -157,6 +157,17 @@ TEST_F(RollTest, AFailedCanaryGetsThePreviousTemplateWhileASecondMemberIsDown) {
   EXPECT_THAT(PodsWithSetting(), IsEmpty());
 }
 
+TEST_F(RollTest, TheLastServerOfAGroupTriesNoNewTemplate) {
+  Start(R"({"meta": {"replicas": 1}})");
+  LoseNode("node-1");
+  LoseNode("node-2");
+  servers_.SetLeader(1, 0);
+  ChangePod("my-shard-1-0", FailProbe);
+  clock_.now += seconds(200);
+  StopAtBadSetting();
+  EXPECT_THAT(PodsWithSetting(), IsEmpty());
+}
+
 TEST_F(RollTest, TheNextOperatorRestoresATemplateThatWasWrittenInVain) {
   Start();
   PatchSpec(kNewSettings);

@@ -38,23 +38,29 @@ const ActivityRule& RuleOf(Activity activity) {
       {kMoveSeries, "members are moving"},
       {kNewGroups, "groups are joining", During(kRestart)},
       {kSlotMigration, "slots are migrating",
-       During(kRecovery, kQuorumLoss, kRestart, kMoveSeries)},
+       During(kRecovery, kQuorumLoss, kRestart, kMemberMove, kMoveSeries)},
       {kLeaderBalancing, "a leader is moving", ~During(kLeaderBalancing)},
   };
   return *std::ranges::find(kRules, activity, &ActivityRule::activity);
 }
 
-// A group that hibernates or has lost its nodes starts the count again.
-void NoteMajorities(Scope& scope) {
-  std::map<uint64_t, int> leads;  // members that answer, less those that do not
-  for (const Server& server : scope.servers) {
-    if (scope.FindGroup(server.gid) != nullptr && !scope.IsMember(server)) continue;
-    leads[server.gid] += server.status && !server.status->cluster_id().empty() ? 1 : -1;
+// An election does not end a majority.
+bool MajorityAnswers(const Scope& scope, uint64_t gid) {
+  int lead = 0;
+  for (const Server* server : scope.Group(gid)) {
+    if (server->Leads()) return true;
+    lead += server->status && !server->status->cluster_id().empty() ? 1 : -1;
   }
-  auto& since = scope.memory.majority_since_millis;
-  std::erase_if(since, [&](const auto& group) { return leads[group.first] <= 0; });
-  for (const auto& [gid, lead] : leads) {
-    if (lead > 0) since.emplace(gid, scope.wall_millis);
+  return lead > 0;
+}
+
+void NoteSilentServers(Scope& scope) {
+  const auto before = std::exchange(scope.memory.silent_since_millis, {});
+  for (const Server& server : scope.servers) {
+    if (!MajorityAnswers(scope, server.gid)) continue;
+    const bool stays_silent = !server.status && before.contains(server.pod);
+    scope.memory.silent_since_millis[server.pod] =
+        stays_silent ? before.at(server.pod) : scope.wall_millis;
   }
 }
 
@@ -131,7 +137,7 @@ Outcome Activities::Await(Activity next, const std::string& reason, uint64_t gid
 const char* DescribeActivity(Activity activity) { return RuleOf(activity).description; }
 
 Outcome FindActivities(Scope& scope) {
-  NoteMajorities(scope);
+  NoteSilentServers(scope);
   ForgetFinishedReplacements(scope);
   if (!scope.catalog) return Done();  // every activity needs the catalog
   Activities& activities = scope.activities;

@@ -32,7 +32,7 @@ TEST(ActivitiesTest, PlannedWorkWaitsAsTheManualSays) {
   EXPECT_THAT(BlockersOf(kMemberMove),
               UnorderedElementsAre(kRecovery, kQuorumLoss, kRepair, kRestart, kSlotMigration));
   EXPECT_THAT(BlockersOf(kSlotMigration),
-              UnorderedElementsAre(kRecovery, kQuorumLoss, kRestart, kMoveSeries));
+              UnorderedElementsAre(kRecovery, kQuorumLoss, kRestart, kMemberMove, kMoveSeries));
   EXPECT_THAT(BlockersOf(kLeaderBalancing), SizeIs(static_cast<int>(kLeaderBalancing)));
 }
 

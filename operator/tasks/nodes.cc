@@ -58,6 +58,17 @@ absl::StatusOr<std::optional<Absence>> AbsenceOfVolume(const Scope& scope, const
   return latest.value_or(absence);
 }
 
+bool IsOnClosedNode(const Scope& scope, const kube::Json& pod) {
+  const std::string name = kube::TextAt(pod, "/spec/nodeName");
+  if (name.empty() || !scope.store.HasAny(kube::kNode)) return false;
+  const kube::Object node = scope.store.Get(kube::kNode, "", name);
+  if (node == nullptr) return true;
+  if (CouldRun(*node, kube::Json())) return false;
+  // After an error, a closed node is the answer that keeps a volume.
+  const auto whole = scope.api.Get(kube::kPod, scope.cluster.ns, kube::NameOf(pod));
+  return !whole.ok() || !CouldRun(*node, kube::PartAt(*whole, "/spec"));
+}
+
 std::chrono::milliseconds AgeOf(const Scope& scope, const kube::Json& object, const char* pointer) {
   return std::chrono::milliseconds(scope.wall_millis - MillisAt(scope, object, pointer));
 }

@@ -22,6 +22,10 @@ std::optional<Absence> AbsenceOfNode(const Scope& scope, const kube::Json& pod);
 absl::StatusOr<std::optional<Absence>> AbsenceOfVolume(const Scope& scope, const kube::Json& pod,
                                                        const kube::Json& claim);
 
+// The pod's node would not take the pod again: the node is gone, down, cordoned or newly tainted.
+// May call the API server, because the store has no tolerations.
+bool IsOnClosedNode(const Scope& scope, const kube::Json& pod);
+
 // Returns the time since the object was created, or since another of its timestamps.
 std::chrono::milliseconds AgeOf(const Scope& scope, const kube::Json& object,
                                 const char* pointer = "/metadata/creationTimestamp");

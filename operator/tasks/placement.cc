@@ -18,7 +18,7 @@ enum class SpreadFit { kYes, kUnknown, kNo };
 bool IsTiedToPlace(const Scope& scope, const Server& server) {
   const kube::Object claim = scope.ClaimOf(server);
   return (claim != nullptr && IsBound(*claim)) ||
-         (scope.catalog ? scope.IsMember(server) : !scope.cluster_id.empty());
+         (scope.catalog ? scope.IsMember(server) : !scope.cluster.cluster_id.empty());
 }
 
 SpreadFit FitOf(const Scope& scope, uint64_t gid, const resources::Spread& spread) {

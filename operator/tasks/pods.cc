@@ -96,11 +96,11 @@ std::optional<Problem> ProblemOf(const Json& pod) {
   const std::string name = kube::NameOf(pod);
   const Json& scheduled = kube::ConditionOf(pod, "PodScheduled");
   if (TextAt(scheduled, "/reason") == "Unschedulable") {
+    std::string why = TextAt(scheduled, "/message");
+    if (why.ends_with('.')) why.pop_back();  // advice may follow
     // An autoscaler may be adding a node.
-    return Problem{
-        "Unschedulable",
-        fmt::format("pod {} cannot be scheduled: {}", name, TextAt(scheduled, "/message")),
-        std::chrono::minutes(10)};
+    return Problem{"Unschedulable", fmt::format("pod {} cannot be scheduled: {}", name, why),
+                   std::chrono::minutes(10)};
   }
   for (const char* containers : {"/status/initContainerStatuses", "/status/containerStatuses"}) {
     for (const Json& container : kube::PartAt(pod, containers)) {

@@ -6,6 +6,8 @@
 
 #include "operator/resources/names.h"
 #include "operator/resources/pods.h"
+#include "operator/resources/tls.h"
+#include "operator/tasks/restarting/templates.h"
 
 namespace kdb::tasks {
 namespace {
@@ -62,6 +64,11 @@ std::optional<std::string> StampOfKeptTemplate(const Scope& scope, const kube::J
   // Release 0.1.0 wrote no stamp. Its template is that of the generation that it saw last.
   if (stamp.empty() && scope.memory.inherited_generation == cluster.generation) {
     stamp = "1" + checksum;
+  }
+  // The spec's template may select only the nodes of the group that replaces this one.
+  if (!stamp.empty() && cluster.HasOtherArchitecture(GroupOfObject(owner)) &&
+      resources::TlsOf(RestingTemplate(owner)).step == scope.pod_tls.step) {
+    return stamp;
   }
   return stamp.ends_with(checksum) ? std::optional(stamp) : std::nullopt;
 }

@@ -77,8 +77,8 @@ struct Memory {
   // The last pass has chosen this group for the trial of new storage.
   std::optional<uint64_t> trial_group;
 
-  // By group: since this wall time, a majority has answered in every pass.
-  std::map<uint64_t, int64_t> majority_since_millis;
+  // By pod: since this wall time, its group's majority has answered, and its server has not.
+  std::map<std::string, int64_t> silent_since_millis;
   std::map<std::string, BegunReplacement> replacements;  // by pod
   // By pod: Kubernetes has made no pod from the previous template since then.
   std::map<std::string, std::chrono::nanoseconds> missing_since;

@@ -79,14 +79,6 @@ bool GiveWay(const std::string& refusals, resources::Placeholder* placeholder) {
   return volume || requests;
 }
 
-// The successor could not follow the placeholder to its node.
-bool IsOnClosedNode(const Scope& scope, const kube::Json& pod) {
-  if (!HasNode(pod) || !scope.store.HasAny(kube::kNode)) return false;
-  const kube::Object node = scope.store.Get(kube::kNode, "", kube::TextAt(pod, "/spec/nodeName"));
-  return node == nullptr || AbsenceOfNode(scope, pod) ||
-         kube::At<bool>(*node, "/spec/unschedulable", false);
-}
-
 bool JobHasEnded(const kube::Json& job) {
   return kube::TextAt(kube::ConditionOf(job, "Complete"), "/status") == "True" ||
          kube::TextAt(kube::ConditionOf(job, "Failed"), "/status") == "True";

@@ -34,11 +34,11 @@ int64_t DueAt(const Scope& scope, const Absence& absence) {
 
 // After an outage, the last node gets the whole delay to follow the others.
 Loss LossOfNode(const Scope& scope, const Server& server, Absence absence) {
-  const auto& majorities = scope.memory.majority_since_millis;
-  const auto majority = majorities.find(server.gid);
+  const auto& silent = scope.memory.silent_since_millis;
   const bool is_member = scope.IsMember(server);
-  if (majority != majorities.end()) {
-    absence.since_millis = std::max(absence.since_millis, majority->second);
+  // Without an entry, the group has no leader, and CheckMajority refuses the replacement.
+  if (silent.contains(server.pod)) {
+    absence.since_millis = std::max(absence.since_millis, silent.at(server.pod));
   }
   return {
       {&server, is_member ? Replacement::Cause::kLost : Replacement::Cause::kUseless, absence.what},

@@ -146,7 +146,8 @@ Outcome SecurePlace(Scope& scope, const Replacement& replacement,
     if (&other != &server) placeholder.others.push_back({other.gid, other.pod});
   }
   placeholder.spread = replacement.spread.value_or(PresentSpread(scope, server.gid));
-  placeholder.needs_room = !for_storage;
+  const kube::Object pod = scope.PodOf(server);
+  placeholder.needs_room = !for_storage || pod == nullptr || IsOnClosedNode(scope, *pod);
   Outcome outcome = AwaitPlace(scope, std::move(placeholder), ReasonFor(replacement));
   if (outcome.reason == kNoPlace && replacement.cause != Cause::kCrowd) {
     outcome.message = fmt::format(

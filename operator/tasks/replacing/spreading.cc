@@ -20,8 +20,6 @@
 namespace kdb::tasks {
 namespace {
 
-constexpr char kArchitectureLabel[] = "kubernetes.io/arch";
-
 constexpr int64_t kBetweenAttemptsMillis = 3'600'000;
 // An autoscaler has this long to add a node.
 constexpr std::chrono::minutes kSearchTime{10};
@@ -43,15 +41,15 @@ std::vector<kube::Object> PossibleNodes(const Scope& scope, const Team& team) {
   if (owner == nullptr || present == nullptr) return {};
   std::vector<kube::Object> nodes = scope.store.All(kube::kNode);
   std::erase_if(nodes, [&](const kube::Object& node) {
-    const bool foreign =
-        kube::LabelOf(*node, kArchitectureLabel) != kube::LabelOf(*present, kArchitectureLabel);
+    const bool foreign = kube::LabelOf(*node, api::kArchitectureLabel) !=
+                         kube::LabelOf(*present, api::kArchitectureLabel);
     return (foreign && team.gid.value_or(0) != 0) ||
            !CouldRun(*node, kube::PartAt(*owner, "/spec/template/spec"));
   });
   return nodes;
 }
 
-// Returns nothing if the team is spread well enough, or there are too few places to mend it.
+// Returns nothing if the team is spread well enough, or there are too few places to fix that.
 std::optional<Crowd> FindCrowd(const Scope& scope, const Team& team, Domain domain) {
   const int most = team.size - team.needed;  // at one place
   if (most < 1 || static_cast<int>(team.pods.size()) != team.size) return std::nullopt;

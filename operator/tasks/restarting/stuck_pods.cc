@@ -83,9 +83,13 @@ std::string TemplateKey(const Scope& scope, uint64_t gid) {
   return component + resources::TemplateStamp(scope.cluster, component);
 }
 
-// The pod has a problem that waiting does not fix, or has had its time.
+// The pod has a problem that waiting does not fix, or has been unready for too long.
 bool HasFailedToStart(const Scope& scope, const kube::Json& pod) {
-  return (HasNode(pod) && ProblemOf(pod)) || AgeOf(scope, pod) >= kTimeToStart;
+  if (HasNode(pod) && ProblemOf(pod)) return true;
+  const kube::Json& ready = kube::ConditionOf(pod, "Ready");
+  const bool has_time = ready.contains("lastTransitionTime");
+  return (has_time ? AgeOf(scope, ready, "/lastTransitionTime") : AgeOf(scope, pod)) >=
+         kTimeToStart;
 }
 
 // The previous template has worked, so the server may still recover with it. Until the new template
@@ -107,7 +111,9 @@ bool MayTryNewTemplate(const Scope& scope, const Server& server, bool has_node) 
     if (is_new && other.status) return true;
     is_on_trial |= (is_new && !has_node) || (other.ordinal == 0 && HasCanary(scope, other.gid));
   }
-  return !is_on_trial;
+  // A server that only lacks its peers may have the last copy.
+  const auto is_silent = [](const Server* peer) { return !peer->status; };
+  return !is_on_trial && !(server.status && std::ranges::any_of(Peers(scope, server), is_silent));
 }
 
 // The pod returns with the template that its StatefulSet has.
@@ -119,17 +125,21 @@ Outcome RecreatePod(Scope& scope, const Server& server, const kube::Json& pod) {
   return Wait("Restarting", server.pod + " is restarting", OnPod(server.pod));
 }
 
-// The server fails with the new template, a second member is down, and a third member shows that
-// the previous template still works. A server that runs may be replaying its log.
+// A server that runs may be replaying its log.
+bool StopsWithNewTemplate(const Scope& scope, const Server& server, const kube::Json& pod) {
+  return !RunsOldTemplate(scope, server.gid, pod) && HasFailedToStart(scope, pod) &&
+         !ContainerRuns(pod, resources::ContainerName(server.gid));
+}
+
+// The new template has stopped the server and a peer. Or a peer is down for another reason, and a
+// third member shows that the previous template still works.
 bool NeedsPreviousTemplate(const Scope& scope, const Server& server, const kube::Json& pod,
                            const std::string& previous) {
-  if (RunsOldTemplate(scope, server.gid, pod) || !HasFailedToStart(scope, pod) ||
-      ContainerRuns(pod, resources::ContainerName(server.gid))) {
-    return false;
-  }
+  if (!StopsWithNewTemplate(scope, server, pod)) return false;
   bool is_down = false, works = false;
   for (const Server* peer : Peers(scope, server)) {
     const kube::Object its = scope.PodOf(*peer);
+    if (its != nullptr && HasNode(*its) && StopsWithNewTemplate(scope, *peer, *its)) return true;
     is_down |= !scope.Votes(*peer);
     works |= its != nullptr && peer->status && StampOf(*its) == previous;
   }

@@ -41,13 +41,6 @@ Json JsonAnnotation(const Json& object, const char* key) {
 
 const Json& TemplateOf(const Json& set) { return kube::PartAt(set, "/spec/template"); }
 
-// Returns the template that the StatefulSet has between two canaries.
-Json RestingTemplate(const Json& set) {
-  const Json canary = JsonAnnotation(set, kCanaryAnnotation);
-  const Json& previous = kube::PartAt(canary, "/previous");
-  return previous.is_object() ? previous : TemplateOf(set);
-}
-
 // Returns the StatefulSet, or else the parts that its Service has saved, or else null.
 absl::StatusOr<kube::Object> PresentOrSavedSet(const Scope& scope, uint64_t gid) {
   const std::string name = resources::ServersName(scope.cluster, gid);
@@ -226,6 +219,12 @@ kube::Object NewestSet(const Scope& scope, uint64_t gid) {
 }
 
 }  // namespace
+
+Json RestingTemplate(const Json& set) {
+  const Json canary = JsonAnnotation(set, kCanaryAnnotation);
+  const Json& previous = kube::PartAt(canary, "/previous");
+  return previous.is_object() ? previous : TemplateOf(set);
+}
 
 Outcome ApplyGroup(Scope& scope, uint64_t gid) { return WriteGroup(scope, gid, nullptr, {}); }
 

@@ -21,6 +21,8 @@ Outcome ApplyGroup(Scope& scope, uint64_t gid);
 Outcome MakeCanary(Scope& scope, const Server& server,
                    const std::optional<resources::Spread>& spread = {});
 
+// Returns the template that the StatefulSet has between two canaries.
+kube::Json RestingTemplate(const kube::Json& set);
 // The StatefulSet still waits to make a canary's successor.
 bool HasCanary(const Scope& scope, uint64_t gid);
 // Returns the pod stamp of the previous template, while lost pods of the group return with it.
