@@ -176,8 +176,8 @@ TEST_F(DifficultStorageTest, AFinalizerThatKeepsAClaimIsNamed) {
 
 TEST_F(DifficultStorageTest, ATrialThatMeetsAQuotaIsTakenBack) {
   Install(kTwoGroups);
-  world_.quota_is_full = true;
   BeginTrial();
+  world_.quota_is_full = true;
   EXPECT_EQ(Settle(), "QuotaExceeded");
   Change(R"({"moveMembers": null, "shards": {"storage": {"className": null}}})");
   Ticks(5);

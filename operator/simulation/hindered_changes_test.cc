@@ -115,8 +115,9 @@ TEST_F(HinderedChangesTest, AVolumeThatIsLargerThanItsClaimDoesNotCountAsATrial)
   Change(R"({"moveMembers": true})");
   EXPECT_EQ(Settle(), "Healthy");
   EXPECT_EQ(Lines(kClaimGoes), 0);
-  SetNodesFull(true);
   Change(R"({"shards": {"storage": {"size": "20Gi"}}})");
+  AwaitLines(kClaimGoes, 1);
+  SetNodesFull(true);
   EXPECT_EQ(Settle(), "Unschedulable");
   EXPECT_EQ(MembersAway(), 1);
 }
@@ -144,8 +145,9 @@ TEST_F(HinderedChangesTest, MixedClassesAreNamedIfTheSpecNamesNone) {
 
 TEST_F(HinderedChangesTest, ASlowRepairKeepsTheOldClassWhileTheTrialFails) {
   InstallOn(kLocalClass);
-  SetNodesFull(true);
   Change(kToNetwork);
+  AwaitLines(kClaimGoes, 1);
+  SetNodesFull(true);
   EXPECT_EQ(Settle(), "Unschedulable");
   LoseVolume("my-shard-2-1");
   Ticks(80);

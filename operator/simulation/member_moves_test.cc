@@ -43,7 +43,8 @@ class MemberMovesTest : public ScriptedTest {
 TEST_F(MemberMovesTest, OneMemberTriesTheClassAndThenEachGroupMovesOneAtATime) {
   Install(R"({"shards": {"count": 2}})");
   Change(kToNetwork);
-  EXPECT_EQ(MostAwayIn(9), 1);
+  Await([&] { return VolumesDeleted() > 0; });
+  EXPECT_EQ(MostAwayIn(7), 1);
   EXPECT_EQ(MostAwayIn(50), 2);
   EXPECT_EQ(Settle(), "Healthy");
   EXPECT_THAT(OfClaims(kClass), Each("network"));
@@ -171,17 +172,19 @@ TEST_F(MemberMovesTest, NetworkVolumesAndProxiesNeedOnlyAnEviction) {
   EXPECT_EQ(Lines(kGivenUp), 0);
 }
 
-TEST_F(MemberMovesTest, APodThatComesBackToItsNodeGetsOneAttemptForEachSetOfNodes) {
+TEST_F(MemberMovesTest, WithoutRoomNoMemberRestartsAndEachProxyGetsOneAttemptAnHour) {
   Install(R"({"moveMembers": true})", 1, kNetworkClass);
   world_.full_nodes = {"node-1", "node-2", "node-3"};
   for (int i = 0; i < 2; ++i) world_.AddNode();
-  Settle();
+  rig_.Wait(std::chrono::minutes(20));
   rig_.StartOperator();
-  Settle();
-  EXPECT_EQ(Lines("the operator deletes Pod"), 8);
   world_.AddNode();
-  Settle();
-  EXPECT_EQ(Lines("the operator deletes Pod"), 16);
+  rig_.Wait(std::chrono::minutes(20));
+  EXPECT_EQ(Lines("the operator deletes Pod my-proxy"), 2);
+  rig_.Wait(std::chrono::minutes(40));
+  EXPECT_EQ(Lines("the operator deletes Pod my-proxy"), 4);
+  EXPECT_EQ(Lines("the operator deletes Pod my-meta") + Lines("the operator deletes Pod my-shard"),
+            0);
   EXPECT_EQ(Tolerance(), "TooFewNodes");
 }
 

@@ -64,6 +64,13 @@ absl::Status Person::Dispatch(const std::string& reason) {
   const auto is = [&](std::initializer_list<const char*> reasons) {
     return std::ranges::find(reasons, reason) != reasons.end();
   };
+  if (Says("if its node will not return")) {
+    for (const Json* claim : Named(kube::kVolumeClaim)) {
+      const std::string node = NodeOfVolume(world_, TextAt(*claim, "/spec/volumeName"));
+      if (!world_.destroyed_nodes.contains(node)) continue;
+      return RunCommand(fmt::format("kubectl -n {} delete pvc {}", kNamespace, NameOf(*claim)));
+    }
+  }
   if (is({"ImagePullFailed", "QuotaExceeded", "SecretMissing", "ServersFail", "ObjectRefused",
           "PodsRefused"})) {
     return RemoveCause() ? absl::OkStatus() : NoWayOn("the cause is gone");

@@ -182,6 +182,17 @@ TEST_F(PlaceholderTest, AChangeOfStorageNeedsNoSpareRoom) {
   EXPECT_EQ(VolumesDeleted(), 3);
 }
 
+TEST_F(PlaceholderTest, ANewClassWithoutVolumesCostsNoMember) {
+  Install();
+  world_.exhausted_classes = {kNetworkClass};
+  Change(R"({"moveMembers": true, "shards": {"storage": {"className": "network"}}})");
+  EXPECT_EQ(Settle(), "NoPlace");
+  EXPECT_THAT(message_, HasSubstr("set spec.shards.storage back"));
+  Change(R"({"shards": {"storage": {"className": null}}})");
+  EXPECT_EQ(Settle(), "Healthy");
+  EXPECT_EQ(VolumesDeleted(), 0);
+}
+
 TEST_F(PlaceholderTest, FullNodesThatComeAndGoCostNoVolume) {
   Install(R"({"moveMembers": true})", 2);
   for (int i = 0; i < 3; ++i) {

@@ -183,7 +183,8 @@ void Promises::CheckTemplates() {
     if (claim == nullptr || VoterOn(world_, *claim) == nullptr || !CanNeverStart(*pod) ||
         !world_.IsUp(NodeOfPod(*pod)))
       continue;
-    if (++stopped[set] > 1 && sets_with_good_template_.contains(set)) {
+    if (sets_with_good_template_.contains(set) &&
+        ++stopped[kube::LabelOf(*pod, resources::kComponentLabel)] > 1) {
       world_.Violate("a bad template stops a second member: " + NameOf(*pod));
     }
   }

@@ -20,7 +20,7 @@ class Promises {
   // Runs after each step of Kubernetes. No member returns empty to the place that it has left, and
   // required placement gives no node or zone a majority.
   void AfterStep();
-  // Runs when nothing changes any more. A bad template has stopped at most one member of a group.
+  // Runs when nothing changes any more. A bad template has stopped at most one member.
   void CheckTemplates();
   // Runs at the installation and at rest. If the members satisfy spec.placement now, they must do
   // so until the placement or a number of replicas changes.

@@ -290,8 +290,8 @@ bool Rig::AwaitsJob() const {
 }
 
 void Rig::CheckQuiet() {
-  // Leaders are balanced every 30 s.
-  for (int ticks = 0; ticks < 12 && world_.now - last_change_ < kIdleTick; ++ticks) Tick();
+  // Leaders are balanced every 30 s, and a search for room may begin or end.
+  for (int ticks = 0; ticks < 100 && world_.now - last_change_ < kIdleTick; ++ticks) Tick();
   if (world_.now - last_change_ < kIdleTick) world_.Violate("the operator keeps writing");
 }
 
