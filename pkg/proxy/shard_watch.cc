@@ -15,9 +15,9 @@ namespace {
 // Only an answer that is later by more than both shows that the group lives.
 constexpr std::chrono::seconds kClearlyLater{4};
 // Proxies report every 5 s. An older answer is of a proxy that has stopped, or meta is down.
-constexpr std::chrono::seconds kTrustOthersFor{10};
+constexpr std::chrono::seconds kTrustOthersFor{12};
 
-int64_t WholeSeconds(Clock::Duration span) {
+int64_t SecondsOfSilence(Clock::Duration span) {
   return std::chrono::duration_cast<std::chrono::seconds>(span).count();
 }
 
@@ -90,7 +90,7 @@ absl::Status ShardWatch::Check(Clock::Duration now) const {
   if (shortest >= kPatience) {
     return absl::UnavailableError(fmt::format(
         "no shard group has answered for {} s: this proxy cannot reach a leader of any group",
-        WholeSeconds(shortest)));
+        SecondsOfSilence(shortest)));
   }
   for (const auto& [gid, group] : groups_) {
     if (now - group.last_answer < kPatience || !AnswersOthersLocked(group, now)) continue;
@@ -102,7 +102,7 @@ absl::Status ShardWatch::Check(Clock::Duration now) const {
 
 std::string ShardWatch::Describe(uint64_t gid, const Group& group, Clock::Duration now) {
   return fmt::format("group {} has not answered this proxy for {} s (last known leader: {})", gid,
-                     WholeSeconds(now - group.last_answer),
+                     SecondsOfSilence(now - group.last_answer),
                      group.leader.empty() ? "none" : group.leader);
 }
 

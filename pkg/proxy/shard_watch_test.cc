@@ -127,7 +127,7 @@ TEST_F(ShardWatchTest, IsReadyAgainWithoutNewsOfAnotherProxy) {
   TurnFor(seconds(6));
   watch_.NoteOtherReachedAll(Now());
   ASSERT_FALSE(ready());
-  TurnFor(seconds(11));
+  TurnFor(seconds(13));
   EXPECT_FALSE(watch_.cut_off());
   EXPECT_TRUE(ready());
 }
