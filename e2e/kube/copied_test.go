@@ -44,7 +44,9 @@ func runCopiedVolumes(e *env) {
 		second.removeNamespace()
 		e.atEnd(removals...)
 	}()
-	e.create(nil)
+	// Each of these defaults would keep the copies away from the originals.
+	open := spec{"tls": spec{"cluster": false}, "networkPolicy": spec{"enabled": false}}
+	e.create(open)
 	e.patch(spec{"hibernate": true})
 	e.kubectl("wait", "pods", "--selector="+ofMy, "--for=delete", "--timeout=3m")
 	e.cloneInto(second.namespace, "configmaps,secrets", func(string, spec) {})
@@ -58,7 +60,7 @@ func runCopiedVolumes(e *env) {
 	t := e.startTraffic()
 	claims := e.claimUIDs()
 
-	second.apply("my", nil)
+	second.apply("my", open)
 	e.until(recovery, "the status names a second process", func() string {
 		if status := e.kubectl("exec", "my-meta-0", "--", "kdbctl", "status"); !strings.Contains(status, "second process") {
 			return status
