@@ -56,7 +56,7 @@ TEST_F(LeadersTest, OnlyAHealthyUncordonedVoterThatHasCaughtUpTakesOver) {
   Found(3);
   Enable();
   servers_.catalog.mutable_groups(0)->add_cordons()->set_member(2);
-  ServerOf(1, 0).mutable_progress(2)->set_learner(true);
+  servers_.catalog.mutable_groups(0)->add_cordons()->set_member(3);
   ServerOf(2, 1).set_trouble("91 % of the disk used");
   Patch(kube::kPod, "my-shard-2-2", {{"status", {{"conditions", nullptr}}}});
   ServerOf(3, 0).set_last_index(50'000);
@@ -79,6 +79,14 @@ TEST_F(LeadersTest, AMemberThatIsSickOrHasYieldedDoesNotTakeOver) {
   ServerOf(2, 0).mutable_progress(2)->set_yielded(false);
   Pass();
   EXPECT_THAT(servers_.calls, ElementsAre("transfer 2 3"));
+}
+
+TEST_F(LeadersTest, NoneMovesWhileALearnerCatchesUp) {
+  Found(2);
+  Enable();
+  ServerOf(1, 0).mutable_progress(2)->set_learner(true);
+  PassAfter(30);
+  EXPECT_THAT(servers_.calls, IsEmpty());
 }
 
 TEST_F(LeadersTest, NoneMovesWhileSlotsMove) {

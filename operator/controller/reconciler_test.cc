@@ -286,8 +286,6 @@ TEST_F(BadInputTest, ACorrectedTemplateReplacesPodsThatCannotRun) {
   Settle();
   EXPECT_EQ(Condition("Ready"), "False Unschedulable");
   PatchSpec(R"({"podTemplate": {"spec": {"priorityClassName": "high"}}})");
-  Pass();
-  RunPods();
   unschedulable_.clear();
   Pass();
   EXPECT_THAT(api_.NamesOf(kube::kPod), ElementsAre("my-proxy-0", "my-proxy-1"));

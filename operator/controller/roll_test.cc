@@ -290,7 +290,6 @@ TEST_F(RollTest, MembersThatServeBesideACrashingSidecarGoOneAtATime) {
   for (const char* pod : {"my-shard-1-0", "my-shard-1-1", "my-shard-1-2"})
     ChangePod(pod, CrashSidecar);
   PatchSpec(kNewSettings);
-  Rounds(1);
   for (int i = 0; i < 3; ++i) Pass();
   EXPECT_THAT(api_.deletions, ElementsAre("pods/my-shard-1-1"));
   Converge();
