@@ -12,6 +12,7 @@ namespace {
 class SecretsTest : public TlsFixture {
  protected:
   void StartWithPassword() {
+    servers_.admits = [](auto&, auto&) { return true; };  // this cluster has no TLS
     WriteSecret("pw", {{"password", "old"}});
     Start(R"({"auth": {"secretName": "pw"}})");
   }
