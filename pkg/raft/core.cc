@@ -15,6 +15,9 @@ constexpr Term kMostTermsMissed = Term{1} << 32;
 // After this many terms without a leader, each further term doubles the election timeout.
 constexpr int kQuickTerms = 2;
 constexpr int kMostTimeoutDoublings = 3;
+// A voter may have to sync the new term and a mark before its vote.
+constexpr int kSyncsPerVote = 3;
+constexpr int kLongestVoteSync = 5;  // election timeouts
 
 }  // namespace
 
@@ -35,9 +38,20 @@ Core::Core(const Config& config, const Initial& initial, LogView& log, Random ra
 }
 
 void Core::ResetElectionTimer() {
-  elapsed_ = 0;
+  elapsed_ = vote_sync_ = 0;
   auto ticks = static_cast<uint64_t>(config_.election_ticks);
   timeout_ = static_cast<int>(ticks + random_.Uniform(ticks));
+}
+
+// The voters' disks may be as slow as this one. The remainder keeps the result random.
+int Core::ElectionTimeout() const {
+  if (!AwaitsSlowElection()) return timeout_;
+  return std::max(timeout_, kSyncsPerVote * vote_sync_ + timeout_ % config_.election_ticks);
+}
+
+bool Core::AwaitsSlowElection() const {
+  return kSyncsPerVote * vote_sync_ > config_.election_ticks &&
+         !KDB_MUTANT(election_timeout_is_fixed);
 }
 
 void Core::Tick() {
@@ -79,8 +93,11 @@ void Core::TickHealth() {
 void Core::TickFollower() {
   // Nobody can answer a vote that has not left yet.
   const bool votes = leader_ == kNoNode && vote_ != kNoNode && !VoteIsDurable();
-  if (votes && !KDB_MUTANT(vote_sync_is_timed)) return;
-  if (++elapsed_ < timeout_ || PromiseForbidsCampaign()) return;
+  if (votes && !KDB_MUTANT(vote_sync_is_timed)) {
+    vote_sync_ = std::min(vote_sync_ + 1, kLongestVoteSync * config_.election_ticks);
+    return;
+  }
+  if (++elapsed_ < ElectionTimeout() || PromiseForbidsCampaign()) return;
   // Whoever led is gone, also for those who do not campaign.
   leader_ = kNoNode;
   ResetElectionTimer();
@@ -162,8 +179,9 @@ bool Core::AdmitTerm(const Message& m) {
   // A server that hears of a leader ignores candidates, else a removed or partitioned server
   // disrupts (4.2.3).
   if (vote_request && !m.force && HearsLeader()) return false;
-  // Pre-votes speak of a term that nobody is in yet (9.6).
-  if (m.type == MessageType::kPreVote) return true;
+  // Pre-votes speak of a term that nobody is in yet (9.6). A rival must not cut a slow election
+  // short.
+  if (m.type == MessageType::kPreVote) return m.from == vote_ || !AwaitsSlowElection();
   if (m.type == MessageType::kPreVoteReply && !m.reject) return true;
   BecomeFollower(m.term, kNoNode);
   return true;

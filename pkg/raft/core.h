@@ -68,6 +68,8 @@ class Core {
   void Dispatch(Message m);
   void BecomeFollower(Term term, NodeId leader);
   void ResetElectionTimer();
+  int ElectionTimeout() const;
+  bool AwaitsSlowElection() const;
   void TickHealth();
   void TickFollower();
   void TickLeader();
@@ -185,6 +187,7 @@ class Core {
   int elapsed_ = 0;
   int timeout_ = 0;            // random in [election_ticks, 2 * election_ticks), or a multiple
   int passed_over_ = 0;        // timeouts without a leader that one who shall not lead let pass
+  int vote_sync_ = 0;          // how long the timer has paused for this node's vote
   int leaderless_terms_ = 0;   // in a row
   uint64_t hand_over_at_ = 0;  // not before
 

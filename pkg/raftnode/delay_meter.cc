@@ -22,6 +22,8 @@ raft::Delay DelayMeter::Tick(Clock::Duration now, const Waits& waits) {
   add_disk(std::max({waits.finished_sync.value_or(Clock::Duration(0)), waits.unfinished_sync,
                      UsualSync(now, waits.finished_sync)}),
            raft::Delay::kSync);
+  // A disk whose syncs outlast the window would seem to recover at the start of each sync.
+  if (waits.unfinished_sync > window_ / 2) add_disk(syncs_.front(), raft::Delay::kSync);
   if (!KDB_MUTANT(delay_ignores_reads)) add_disk(waits.read, raft::Delay::kRead);
   Add(now, KDB_MUTANT(delay_ignores_ticks) ? Clock::Duration(0) : paused, raft::Delay::kCpu);
   while (now - peaks_.front().at > window_) peaks_.pop_front();

@@ -14,6 +14,8 @@ using namespace std::chrono_literals;
 
 class RaftNodeHealth : public ::testing::Test {
  protected:
+  static constexpr size_t kBytes = 2100;  // too much to be applied on the raft role
+
   RaftNodeHealth() {
     cluster_.StartAll();
     EXPECT_EQ(&cluster_.AwaitLeader(), &first_);
@@ -25,7 +27,7 @@ class RaftNodeHealth : public ::testing::Test {
     written_ = 0;
     for (; span > 0s; span -= every) {
       if (RaftMember* leader = cluster_.leader()) {
-        leader->node().Propose(Payload("a"),
+        leader->node().Propose(Payload(std::string(kBytes, 'a')),
                                [this](const absl::StatusOr<Payload>& r) { written_ += r.ok(); });
       }
       cluster_.loop.RunFor(every);
@@ -86,8 +88,12 @@ TEST_F(RaftNodeHealth, ASlowLeaderYieldsInAGroupThatSeldomWrites) {
 }
 
 TEST_F(RaftNodeHealth, AStarvedLeaderYields) {
-  first_.raft_executor->SetLatency(20ms, 60ms);
-  Write(10s);
+  for (int i = 0; i < 25; ++i) {
+    first_.Freeze();
+    Write(250ms);
+    first_.Thaw();
+    Write(50ms);
+  }
   EXPECT_FALSE(first_.leads());
   EXPECT_NE(first_.node().Status().vitals.yielded_ms, 0u);
 }
@@ -111,7 +117,7 @@ TEST_F(RaftNodeHealth, ALeaderWithoutRoomDoesNotHandBackToAStuckMember) {
   Write(1s);
   second_.FillDisk(95);
   third_.FillDisk(95);
-  Write(30s);
+  cluster_.loop.RunFor(30s);
   EXPECT_EQ(Elections(), 1u);
 }
 
@@ -182,6 +188,15 @@ TEST_F(RaftNodeHealth, EquallySlowDisksElectALeader) {
   EXPECT_GT(Write(40s), 0);
 }
 
+TEST_F(RaftNodeHealth, AQuickCandidateLearnsToWaitForASlowVoter) {
+  SetSync(second_, 1200ms);
+  Write(5s);
+  cluster_.network.Cut(1, 2);  // only the third member's log can win
+  Write(200ms);
+  first_.Crash();
+  EXPECT_GT(Write(30s), 0);
+}
+
 TEST_F(RaftNodeHealth, OlderPeersTakeOverOnlyAfterAStall) {
   Filter(first_, [](raft::Message& m) {
     m.vitals.reset();
@@ -222,8 +237,12 @@ TEST(RaftNodeSlowElection, EndsWithinFifteenSeconds) {
   for (uint64_t seed = 1; seed <= 100; ++seed) {
     RaftCluster cluster(seed, 3);
     cluster.StartAll();
-    cluster.AwaitLeader().Crash();
-    for (raft::NodeId id : {1, 2, 3}) cluster.member(id).log_executor->SetLatency(600ms, 600ms);
+    RaftMember& old = cluster.AwaitLeader();
+    old.Crash();
+    if (seed % 2 == 0) {
+      ASSERT_TRUE(old.Start().ok());
+    }
+    for (raft::NodeId id : {1, 2, 3}) cluster.member(id).log_executor->SetLatency(600ms, 1200ms);
     EXPECT_TRUE(cluster.loop.RunUntil([&] { return cluster.leader() != nullptr; }, 15s)) << seed;
   }
 }
