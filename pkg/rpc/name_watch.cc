@@ -1,7 +1,6 @@
 #include "pkg/rpc/name_watch.h"
 
 #include <algorithm>
-#include <asio/ip/address.hpp>
 #include <utility>
 
 #include "pkg/base/host_port.h"
@@ -18,10 +17,8 @@ constexpr std::chrono::nanoseconds kLongestGap = std::chrono::minutes(5);
 NameWatch::NameWatch(const std::string& address, Time now, WatchedNames names)
     : names_(std::move(names)), doubted_at_(now), asked_at_(now) {
   const absl::StatusOr<HostPort> where = ParseAddress(address);
-  if (!where.ok() || where->host.empty()) return;
-  asio::error_code is_name;
-  asio::ip::make_address(where->host, is_name);
-  if (!is_name) return;
+  if (!where.ok() || address.starts_with('[')) return;
+  if (where->host.find_first_not_of("0123456789.") == std::string::npos) return;
   host_ = where->host;
   moves_ = names_.moves(host_);
   // Later answers need one to be compared with, and gRPC reads /etc/hosts by itself.
