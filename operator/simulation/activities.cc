@@ -30,7 +30,8 @@ bool IsVital(const Servers& servers, uint64_t gid) {
 
 }  // namespace
 
-// A successor that cannot start holds nothing up, because another activity may be the way out.
+// A successor without a working node does not count, because another activity may be the way out.
+// Nor does a successor that is starting: to a new operator, it looks like any pod that restarts.
 void Activities::FindReplacements() {
   std::erase_if(replacements_, [&](const auto& entry) {
     const auto& [name, replacement] = entry;
@@ -42,8 +43,14 @@ void Activities::FindReplacements() {
   });
   for (const auto& [name, replacement] : replacements_) {
     const Json* pod = world_.Find(kube::kPod, name);
-    if (pod == nullptr || (world_.IsUp(NodeOfPod(*pod)) && !CanNeverStart(*pod)))
+    if (pod != nullptr && !world_.IsUp(NodeOfPod(*pod))) continue;
+    const Json* claim = world_.Find(kube::kVolumeClaim, resources::ClaimName(name));
+    const std::string volume = claim == nullptr ? "" : kube::TextAt(*claim, "/spec/volumeName");
+    const auto answers = [&](const auto& server) { return server.second == volume; };
+    if (volume.empty() || kube::IsDeleting(*claim) ||
+        std::ranges::any_of(world_.servers.running, answers)) {
       running_[replacement.activity] = name;
+    }
   }
 }
 

@@ -148,7 +148,9 @@ bool Person::RemoveCause() {
     return world_.PatchSpec({{"config", {{"kv", {{kBadSetting, nullptr}}}}}}).ok();
   }
   for (const Json* pod : world_.All(kube::kPod)) {
-    if (IsPlaceholder(*pod) && Says(WhyUnschedulable(*pod)) && MakeRoomFor(*pod)) return true;
+    const std::string why = WhyUnschedulable(*pod);  // a quote lacks the full stop
+    if (IsPlaceholder(*pod) && Says(why.substr(0, why.rfind('.'))) && MakeRoomFor(*pod))
+      return true;
   }
   if (Says(kMissingImage) && spec["image"] == kMissingImage) {
     return world_.PatchSpec({{"image", kGoodImage}}).ok();

@@ -41,6 +41,11 @@ TEST(OperatorSimulation, SeedsThatOnceFailedPass) {
   }
 }
 
+// These seeds once deleted a volume without room for its successor, or moved a member in vain.
+TEST(OperatorSimulation, CloudSeedsThatOnceFailedPass) {
+  for (const uint64_t seed : {63, 81, 99}) EXPECT_EQ(RunSeed(seed).violation, "") << seed;
+}
+
 TEST(OperatorSimulation, ARunDependsOnlyOnItsSeed) {
   EXPECT_EQ(RunSeed(7).trace, RunSeed(7).trace);
   EXPECT_NE(RunSeed(7).trace, RunSeed(8).trace);
