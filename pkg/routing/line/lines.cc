@@ -15,6 +15,9 @@ constexpr auto kLongWait = std::chrono::milliseconds(100);
 constexpr auto kServeInterval = std::chrono::milliseconds(20);
 // The newest clients get this many times the room of the longest waiting ones.
 constexpr int64_t kNewestShare = 3;
+// Larger commands go oldest first unless clients give up. Their line is slow, so being passed would
+// make patient clients time out.
+constexpr size_t kLargeCommandBytes = 64 << 10;
 // These are multiples of a queue's limit. A turn from another line may fill the queue to the first.
 constexpr size_t kGuestLimit = 2;
 constexpr size_t kHardLimit = 3;
@@ -45,6 +48,11 @@ void LineClient::LeaveLine() {
   if (lines->turn_.client == this) lines->turn_.client = nullptr;
   if (!in_line_) return;
   if (hung_up_) lines->parts_.metrics.dropped_commands.Increment();
+  const Clock::Duration now = lines->parts_.clock.Monotonic();
+  const Clock::Duration deadline = lines->parts_.options.deadline;
+  if (lines->HasWaitedLong(*this) && now - since_ < deadline) {
+    lines->impatient_until_ = now + deadline;
+  }
   lines->Remove(*this);
 }
 
@@ -72,6 +80,9 @@ bool Lines::Admit(LineClient& client, const NextCommand& next) {
     }
     client.need_ = need;
     Insert(client);
+    if (next.bytes > kLargeCommandBytes && client.since_ >= impatient_until_) {
+      lines_.at(need.queue).first_open.erase(client.number_);
+    }
     return false;
   }
   client.NoteStarted(next.bytes);
@@ -139,10 +150,13 @@ bool Lines::RefuseForMemory() {
   }
   if (!parts_.routes.several_groups()) return false;
   for (auto& [queue, line] : lines_) {
-    if (queue.kind != QueueId::kWrites || line.first_open.empty()) continue;
+    if (queue.kind != QueueId::kWrites) continue;
     if (parts_.groups.WriteStallOf(queue.gid) < parts_.options.deadline / 2) continue;
+    auto is_first = [](const auto& entry) { return entry.second->started_bytes_ < kTurnBytes; };
+    const auto oldest = std::ranges::find_if(line.all, is_first);
+    if (oldest == line.all.end()) continue;
     parts_.metrics.timeouts.Increment();
-    Refuse(OldestOf(line.first_open), kStalledText);
+    Refuse(*oldest->second, kStalledText);
     return true;
   }
   return false;
@@ -179,8 +193,13 @@ void Lines::RefuseOverdue() {
 // freed room.
 void Lines::ServeLine(QueueId queue, Line& line) {
   const size_t assured = queue.gid == 0 ? 0 : queues_.LoadOf(queue) + line.freed / 2;
-  const size_t limit = std::clamp(assured, queues_.limit(), kHardLimit * queues_.limit());
-  while (!line.all.empty() && queues_.LoadOf(queue) < limit) ServeNext(line);
+  while (!line.all.empty()) {
+    // One unsent batch keeps the group busy. A second would only delay the next quiet client.
+    const bool only_pipelines = line.first_open.empty() && line.first_hung_up.empty();
+    const size_t usual = only_pipelines ? queues_.limit() / 2 : queues_.limit();
+    if (queues_.LoadOf(queue) >= std::clamp(assured, usual, kHardLimit * queues_.limit())) return;
+    ServeNext(line);
+  }
 }
 
 void Lines::ServeNext(Line& line) {

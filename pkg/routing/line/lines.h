@@ -109,7 +109,8 @@ class Lines {
 
   struct Line {
     Clients all;
-    Clients first_open;  // these two have the clients that await their first turn
+    // These two have clients that await their first turn. Only first_open is served newest first.
+    Clients first_open;
     Clients first_hung_up;
     int64_t owed_to_oldest = 0;  // the longest waiting client is next while this is positive
     size_t last_load = 0;        // of the queue, after the last Serve
@@ -144,6 +145,7 @@ class Lines {
   Clients hung_up_;  // of all lines
   Clients gave_up_;  // those of hung_up_ that the next Serve refuses
   Turn turn_;
+  Clock::Duration impatient_until_{};  // a deadline after the last client gave up
   uint64_t last_number_ = 0;
   bool contended_ = false;  // a client may be in line, or a group's queue may be full
   bool serves_later_ = false;

@@ -148,6 +148,20 @@ TEST_F(LinesTest, TheNewestGetThreeQuartersOfTheRoom) {
   EXPECT_EQ(started_, "jaihgbfe");
 }
 
+TEST_F(LinesTest, LargeCommandsGoOldestFirstUntilAClientGivesUp) {
+  Fill(set1_);
+  Client("q").Send(set1_);
+  for (const char* name : {"a", "b", "c", "d"}) Client(name).Send(set1_, 1, 1 << 20);
+  Answer(1, 2);
+  RunFor(200 * kMs);
+  EXPECT_EQ(started_, "qa");
+  Client("d").NoteHangUp();
+  RunFor(25 * kMs);
+  Client("e").Send(set1_, 1, 1 << 20);
+  Answer(1);
+  EXPECT_EQ(started_, "qae");
+}
+
 TEST_F(LinesTest, PipelinesAlternateAndAQuietClientGoesFirst) {
   Fill(set1_);
   Client("a").Send(set1_, 6, kTurnBytes);
@@ -155,8 +169,19 @@ TEST_F(LinesTest, PipelinesAlternateAndAQuietClientGoesFirst) {
   Answer(1, 4);
   Client("q").Send(set1_);
   Answer(1, 20);
-  EXPECT_THAT(started_, ::testing::MatchesRegex("bbaa(bb)?q.*bbaa"));
+  EXPECT_EQ(started_, "bbaabbaaqbbaa");
   EXPECT_EQ(Client("a").replies, Replies(6, "+OK\r\n"));
+}
+
+TEST_F(LinesTest, PipelinesLeaveRoomForAQuietClient) {
+  Start({.max_batch_ops = 4});
+  for (const char* name : {"a", "b"}) Client(name).Send(set1_, 100, kTurnBytes);
+  Settle();
+  Answer(1, 6);
+  started_.clear();
+  Client("q").Send(set1_);
+  RunFor(25 * kMs);
+  EXPECT_EQ(started_, "q");
 }
 
 TEST_F(LinesTest, ATurnCountsAtOtherQueuesAndTheirLinesStillMove) {
