@@ -48,6 +48,7 @@ def stall(test, cluster, client, number):
     finally:
         marker.unlink()
     cluster.wait_ready(30, [name])
+    wait_for(f"{name} is no longer sick", lambda: cluster.metric(name, "kdb_raft_sick") == 0, 30)
     if cluster.process(name)["pid"] != pid:
         raise Failure(f"{name} was started again")
     return name
