@@ -66,7 +66,8 @@ var cases = []struct {
 	{"twonodes", rescueFromLostNodes},          // with meta's majority; then they return
 }
 
-var caseLimit = cluster.Scaled(12 * time.Minute)
+// The longest cases move six or more members, and each move starts a placeholder first.
+var caseLimit = cluster.Scaled(18 * time.Minute)
 
 // TestCases runs on the kind cluster that KDB_KIND_CLUSTER names. CASE has names of cases, separated by commas or spaces; empty: all.
 func TestCases(t *testing.T) {

@@ -1,7 +1,8 @@
 package kube
 
 import (
-	"strings"
+	"regexp"
+	"strconv"
 )
 
 // cloneInto creates copies of objects in another namespace, as a backup tool restores them. `edit` may change each copy.
@@ -34,6 +35,23 @@ func (e *env) copyVolume(claim string) (string, [][]string) {
 	return name, [][]string{{"kubectl", "delete", "pv", name}, {"docker", "exec", node, "rm", "-r", copied}}
 }
 
+// awaitSecondProcess waits until the status names a copy of a member of this group. The copies of a shard group start only after
+// those of meta answer.
+func (e *env) awaitSecondProcess(gid int) {
+	e.Helper()
+	set := "my-meta"
+	if gid != 0 {
+		set = "my-shard-" + strconv.Itoa(gid)
+	}
+	line := regexp.MustCompile(" at " + set + `-\S+ a second process`)
+	e.until(recovery, "the status names a second process in "+set, func() string {
+		if status := e.kubectl("exec", "my-meta-0", "--", "kdbctl", "status"); !line.MatchString(status) {
+			return status
+		}
+		return ""
+	})
+}
+
 // runCopiedVolumes starts copies of all volumes in a second namespace, and crashes the originals' leaders.
 func runCopiedVolumes(e *env) {
 	second := *e
@@ -61,13 +79,8 @@ func runCopiedVolumes(e *env) {
 	claims := e.claimUIDs()
 
 	second.apply("my", open)
-	e.until(recovery, "the status names a second process", func() string {
-		if status := e.kubectl("exec", "my-meta-0", "--", "kdbctl", "status"); !strings.Contains(status, "second process") {
-			return status
-		}
-		return ""
-	})
 	for _, gid := range []int{1, 0} {
+		e.awaitSecondProcess(gid)
 		if err := e.cluster.Crash(e.ctx, e.leader(gid)); err != nil {
 			e.Fatal(err)
 		}

@@ -86,6 +86,10 @@ func rollBadChangesBack(e *env) {
 		return "not yet"
 	})
 
+	// The canary may have got the previous template back while the leader was down. A pod that is lost at the very moment of the
+	// canary's next restart would get the bad template too.
+	e.awaitStalled(badSetting.reason)
+
 	// A lost pod returns with the template that worked.
 	e.kubectl("delete", "pod", leader.Metadata.Name)
 	e.until(recovery, leader.Metadata.Name+" has returned", func() string {
