@@ -9,7 +9,7 @@
 namespace kdb::raftnode {
 namespace {
 
-constexpr int kUsualSyncWindows = 15;  // an idle disk is presumed healthy after these
+constexpr int kUsualSyncHalfLife = 5;  // windows
 
 }  // namespace
 
@@ -48,8 +48,10 @@ Clock::Duration DelayMeter::UsualSync(Clock::Duration now,
     }
     syncs_.front() = *finished;
   }
-  if (now - sync_window_began_ > kUsualSyncWindows * window_) return Clock::Duration(0);
-  return *std::min_element(syncs_.begin(), syncs_.end());
+  // The figure fades, because a sudden end would come sooner at one of several equal disks.
+  const int64_t halvings = (now - sync_window_began_) / (kUsualSyncHalfLife * window_);
+  const Clock::Duration usual = *std::min_element(syncs_.begin(), syncs_.end());
+  return Clock::Duration(usual.count() >> std::min<int64_t>(halvings, 63));
 }
 
 }  // namespace kdb::raftnode

@@ -27,9 +27,15 @@ TEST(DelayMeterTest, ThreeSlowSyncsInARowFillTheGapsForAWhile) {
   meter.Tick(6s, {.finished_sync = 200ms});
   EXPECT_EQ(meter.Tick(8s, {}).ms, 0u);
   meter.Tick(9s, {.finished_sync = 400ms});
-  EXPECT_EQ(meter.Tick(20s, {}).ms, 200u);
-  EXPECT_EQ(meter.Tick(25s, {}).ms, 0u);
+  EXPECT_EQ(meter.Tick(13s, {}).ms, 200u);
+  EXPECT_EQ(meter.Tick(20s, {}).ms, 50u);
   EXPECT_EQ(meter.Tick(26s, {.finished_sync = 2ms}).ms, 2u);
+}
+
+TEST(DelayMeterTest, ALongSyncCountsWhileTheNextIsLateToo) {
+  DelayMeter meter(1s);
+  meter.Tick(6s, {.finished_sync = 6s});
+  EXPECT_EQ(meter.Tick(8s, {.unfinished_sync = 2s}).ms, 6000u);
 }
 
 }  // namespace
