@@ -77,8 +77,9 @@ void Core::TickHealth() {
       if (now_ - p.vitals_at > 2 * static_cast<uint64_t>(config_.election_ticks)) p.vitals.reset();
     }
     const auto could_store = [this](const Progress& p) {
-      return p.vitals && health_.IsQuick(*p.vitals) && !p.disk_full &&
-             p.state() != ProgressState::kSnapshot;
+      if (!p.vitals || p.disk_full || p.state() == ProgressState::kSnapshot) return false;
+      // A read that hung first hides a stalled log, which then shows only as `unfit`.
+      return health_.IsQuick(*p.vitals) && !(p.unfit && p.vitals->sickness == Sickness::kStuck);
     };
     facts.best = BestBeside(config_.id);
     facts.replicated = tracker_.CommittedIndex();

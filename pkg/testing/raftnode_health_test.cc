@@ -133,6 +133,20 @@ TEST_F(RaftNodeHealth, ALeaderWhoseEntriesAreLostStepsDown) {
   ExpectYield(8s, Sickness::kCutOff);
 }
 
+TEST_F(RaftNodeHealth, ALeaderIsNotCutOffFromFollowersWhoseDisksHang) {
+  Filter(first_, [](raft::Message& m) {
+    if (m.vitals) {
+      m.vitals->delay = {60'000, raft::Delay::kRead};
+      m.vitals->sickness = Sickness::kStuck;
+    }
+    return true;
+  });
+  second_.log_executor->Pause();
+  third_.log_executor->Pause();
+  Write(20s);
+  EXPECT_TRUE(first_.leads());
+}
+
 TEST_F(RaftNodeHealth, AStuckFollowerGetsNoTransferAndLetsOthersWin) {
   second_.apply_executor->Pause();
   Write(4s);
