@@ -51,7 +51,7 @@ void LineClient::LeaveLine() {
   const Clock::Duration now = lines->parts_.clock.Monotonic();
   const Clock::Duration deadline = lines->parts_.options.deadline;
   if (lines->HasWaitedLong(*this) && now - since_ < deadline) {
-    lines->impatient_until_ = now + deadline;
+    lines->lines_.at(need_.queue).impatient_until = now + deadline;
   }
   lines->Remove(*this);
 }
@@ -80,8 +80,9 @@ bool Lines::Admit(LineClient& client, const NextCommand& next) {
     }
     client.need_ = need;
     Insert(client);
-    if (next.bytes > kLargeCommandBytes && client.since_ >= impatient_until_) {
-      lines_.at(need.queue).first_open.erase(client.number_);
+    Line& line = lines_.at(need.queue);
+    if (next.bytes > kLargeCommandBytes && client.since_ >= line.impatient_until) {
+      line.first_open.erase(client.number_);
     }
     return false;
   }

@@ -115,6 +115,8 @@ class Lines {
     int64_t owed_to_oldest = 0;  // the longest waiting client is next while this is positive
     size_t last_load = 0;        // of the queue, after the last Serve
     size_t freed = 0;            // since then
+    // One deadline after the last client gave up.
+    Clock::Duration impatient_until{};
   };
   struct Turn {
     LineClient* client = nullptr;
@@ -145,7 +147,6 @@ class Lines {
   Clients hung_up_;  // of all lines
   Clients gave_up_;  // those of hung_up_ that the next Serve refuses
   Turn turn_;
-  Clock::Duration impatient_until_{};  // a deadline after the last client gave up
   uint64_t last_number_ = 0;
   bool contended_ = false;  // a client may be in line, or a group's queue may be full
   bool serves_later_ = false;

@@ -162,6 +162,18 @@ TEST_F(LinesTest, LargeCommandsGoOldestFirstUntilAClientGivesUp) {
   EXPECT_EQ(started_, "qae");
 }
 
+TEST_F(LinesTest, AClientThatGivesUpDoesNotReorderAnotherGroup) {
+  Fill(set1_);
+  Fill(set2_);
+  Client("x").Send(set2_);
+  RunFor(200 * kMs);
+  Client("x").NoteHangUp();
+  RunFor(25 * kMs);
+  for (const char* name : {"a", "b", "c"}) Client(name).Send(set1_, 1, 1 << 20);
+  Answer(1, 20);
+  EXPECT_EQ(started_, "abc");
+}
+
 TEST_F(LinesTest, PipelinesAlternateAndAQuietClientGoesFirst) {
   Fill(set1_);
   Client("a").Send(set1_, 6, kTurnBytes);
