@@ -127,6 +127,9 @@ absl::Status Run(int argc, char** argv) {
     return absl::InvalidArgumentError(
         "--meta or --kv is required: the proxy loads the catalog from these servers");
   }
+  if (options.password_file.empty() && !options.extra_password_file.empty()) {
+    return absl::InvalidArgumentError("--extra-password-file needs --password-file");
+  }
   KDB_ASSIGN_OR_RETURN(options.disabled_commands,
                        acl::ParseDisabledCommands(flags.disabled_commands));
   options.version = process::kVersion;
