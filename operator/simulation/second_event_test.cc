@@ -306,6 +306,7 @@ TEST_F(SecondEventTest, VolumesFromAnotherNamespaceAreNamed) {
   }
   EXPECT_EQ(Settle(), "NamespaceChanged");
   EXPECT_THAT(message_, HasSubstr("from the namespace old"));
+  EXPECT_EQ(world_.Find(kube::kDeployment, "my-proxy"), nullptr);
 }
 
 TEST_F(SecondEventTest, ARescueWhosePodHangsStallsWithinTwoMinutes) {

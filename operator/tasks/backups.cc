@@ -196,7 +196,8 @@ Outcome WriteRequestStatus(Scope& scope, const kube::Json& request, const Reques
 // The objects are applied also while an input is missing, so that they start as soon as it comes.
 Outcome KeepBackups(Scope& scope) {
   const api::Cluster& cluster = scope.cluster;
-  if (!cluster.backup) return DeleteBackupObjects(scope);
+  // Copied volumes have the original's cluster id, and so its place in the store.
+  if (!cluster.backup || scope.memory.foreign_namespace) return DeleteBackupObjects(scope);
   if (!HasData(scope)) return Done();
   const api::Backup& backup = *cluster.backup;
   const std::string& id = scope.cluster_id;

@@ -278,6 +278,10 @@ Outcome ApplyProxies(Scope& scope) {
     return Wait("Restoring", "the proxies start when the data is restored",
                 {kube::kJob, resources::RestoreName(scope.cluster)});
   }
+  // A copied catalog would lead the proxies to the original's servers.
+  if (scope.memory.foreign_namespace) {
+    return DeleteOwned(scope, kube::kDeployment, resources::ProxyName(scope.cluster));
+  }
   return ApplyAll(scope, resources::ProxyObjects(scope.cluster));
 }
 

@@ -76,6 +76,8 @@ struct Memory {
   std::optional<std::chrono::nanoseconds> copy_awaited_since;
   // The last pass has chosen this group for the trial of new storage.
   std::optional<uint64_t> trial_group;
+  // The other namespace that the volumes come from, by the last catalog that was read.
+  std::optional<std::string> foreign_namespace;
 
   // By pod: since this wall time, its group's majority has answered, and its server has not.
   std::map<std::string, int64_t> silent_since_millis;

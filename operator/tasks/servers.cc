@@ -159,22 +159,16 @@ absl::Status DecideRoster(Scope& scope) {
 }
 
 // Members know each other by names that have their namespace.
-Outcome CheckNamespace(const Scope& scope) {
+std::optional<std::string> ForeignNamespace(const Scope& scope) {
   const std::string service = "." + resources::ServersName(scope.cluster, 0) + ".";
   for (const catalog::Member& member : scope.catalog->meta().members()) {
     const std::string& address = member.address();
     const size_t at = address.find(service), end = address.find(".svc:");
     if (at == address.npos || end == address.npos || end < at + service.size()) continue;
     const std::string ns = address.substr(at + service.size(), end - at - service.size());
-    if (ns == scope.cluster.ns) return Done();
-    return Fail("NamespaceChanged",
-                fmt::format("these volumes are from the namespace {0}, and their members look for "
-                            "each other there. Keep the volumes, and create their PVCs, the "
-                            "ConfigMaps, the Secrets and the KDBCluster in {0}. To change the "
-                            "namespace, restore a backup into a KDBCluster with new volumes",
-                            ns));
+    return ns == scope.cluster.ns ? std::nullopt : std::optional(ns);
   }
-  return Done();
+  return std::nullopt;
 }
 
 }  // namespace
@@ -185,6 +179,7 @@ Outcome AskServers(Scope& scope) {
   scope.cluster_id = RecordedId(scope);
   AskGroups(scope, {0});
   AskMeta(scope);
+  if (scope.catalog) scope.memory.foreign_namespace = ForeignNamespace(scope);
   const absl::Status decided = DecideRoster(scope);
   Gids gids = scope.roster.core;
   gids.insert(scope.roster.waiting.begin(), scope.roster.waiting.end());
@@ -196,7 +191,15 @@ Outcome AskServers(Scope& scope) {
 }
 
 Outcome RequireCatalog(Scope& scope) {
-  if (scope.catalog) return CheckNamespace(scope);
+  if (const auto& ns = scope.memory.foreign_namespace; ns && scope.catalog) {
+    return Fail("NamespaceChanged",
+                fmt::format("these volumes are from the namespace {0}, and their members look for "
+                            "each other there. Keep the volumes, and create their PVCs, the "
+                            "ConfigMaps, the Secrets and the KDBCluster in {0}. To change the "
+                            "namespace, restore a backup into a KDBCluster with new volumes",
+                            *ns));
+  }
+  if (scope.catalog) return Done();
   if (!scope.catalog_error.ok()) return Retry("MetaUnavailable", scope.catalog_error);
   return Wait("Creating", "the meta group is starting", OnServers());
 }
