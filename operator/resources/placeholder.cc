@@ -162,12 +162,14 @@ void RequireNodeTerms(const Json& terms, Json* spec) {
 }
 
 // A missing request would follow the limit. Extended resources must request their limit.
-void RequestNothing(Json* container) {
-  Json resources{{"requests", {{"cpu", "0"}, {"memory", "0"}}}};
+// A memory request of zero would pass an overdrawn quota, which then refuses the successor. The
+// CPU request is zero, because a node may have no CPU left.
+void RequestLittle(Json* container) {
+  Json resources{{"requests", {{"cpu", "0"}, {"memory", "1Mi"}}}};
   for (const auto& [name, limit] : kube::PartAt(*container, "/resources/limits").items()) {
     if (name != "cpu" && name != "memory" && name != "ephemeral-storage") continue;
     resources["limits"][name] = limit;
-    resources["requests"][name] = "0";
+    resources["requests"].emplace(name, "1Mi");
   }
   (*container)["resources"] = std::move(resources);
 }
@@ -217,7 +219,7 @@ Desired PlaceholderJob(const api::Cluster& cluster, const Placeholder& placehold
   RequireNodeTerms(placeholder.node_terms, &spec);
   for (Json& container : spec["containers"]) {
     if (kube::TextAt(container, "/name") == ContainerName(gid)) IsolateServer(&container);
-    if (!placeholder.needs_room && container.is_object()) RequestNothing(&container);
+    if (!placeholder.needs_room && container.is_object()) RequestLittle(&container);
   }
   Overlay({{"restartPolicy", "OnFailure"},
            {"terminationGracePeriodSeconds", 1},

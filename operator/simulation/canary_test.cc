@@ -44,6 +44,27 @@ TEST_F(CanaryTest, TheCanaryGetsThePreviousTemplateWhenASecondMemberIsDown) {
   EXPECT_TRUE(Serves());
 }
 
+TEST_F(CanaryTest, ATemplateThatFailsOnlyWithDataCostsNoVolume) {
+  Install(R"({"replacementDelay": "30s", "meta": {"replicas": 1}, "shards": {"replicas": 5}})", 6);
+  Change(R"({"config": {"kv": {"log-level": "debug"}}})");
+  const auto is_canary = [&](const Json& pod) {
+    return kube::NameOf(pod).starts_with("my-shard-") && !IsOutdated(pod, world_.Cluster()["spec"]);
+  };
+  Await([&] { return CountPods(is_canary) == 1; });
+  std::string other_node;
+  for (const Json* pod : world_.All(kube::kPod)) {
+    if (is_canary(*pod)) {
+      world_.hanging_pods.insert(kube::UidOf(*pod));
+    } else if (!ClaimOfPod(*pod).empty() && NodeOfPod(*pod) != NodeOf("my-meta-0")) {
+      other_node = NodeOfPod(*pod);
+    }
+  }
+  world_.SetNodeReady(other_node, false);
+  rig_.Wait(std::chrono::seconds(90));
+  EXPECT_EQ(CountPods(IsPlaceholder), 1);
+  EXPECT_EQ(VolumesDeleted(), 0);
+}
+
 TEST_F(CanaryTest, AStatefulSetThatIsRecreatedForLargerVolumesKeepsThePreviousTemplate) {
   Install("{}", 3, kNetworkClass);
   Mistype();

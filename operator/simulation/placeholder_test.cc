@@ -83,6 +83,17 @@ TEST_F(PlaceholderTest, AGroupServesWhileAForeignPodHasTheSuccessorsPlace) {
   EXPECT_EQ(Settle(), "Healthy");
 }
 
+TEST_F(PlaceholderTest, AMoveWhoseSuccessorLostItsPlaceAllowsFewerGroups) {
+  Install(R"({"moveMembers": true, "shards": {"count": 2}})");
+  Change(R"({"shards": {"storage": {"size": "5Gi"}}})");
+  Await([&] { return VolumesDeleted() > 0; });
+  for (const std::string& node : world_.api.NamesOf(kube::kNode)) world_.SetCapacity(node, 0);
+  rig_.Wait(minutes(11));
+  Change(R"({"shards": {"count": 1}})");
+  rig_.Wait(minutes(2));
+  EXPECT_EQ(world_.servers.catalog.wanted_size(), 1);
+}
+
 TEST_F(PlaceholderTest, APlaceholderMakesTheAutoscalerAddANode) {
   Install(kQuick);
   CrowdAllNodes();

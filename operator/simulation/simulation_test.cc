@@ -43,7 +43,7 @@ TEST(OperatorSimulation, SeedsThatOnceFailedPass) {
 
 // These seeds once deleted a volume without room for its successor, or moved a member in vain.
 TEST(OperatorSimulation, CloudSeedsThatOnceFailedPass) {
-  for (const uint64_t seed : {63, 81, 99}) EXPECT_EQ(RunSeed(seed).violation, "") << seed;
+  for (const uint64_t seed : {63, 81, 99, 3133}) EXPECT_EQ(RunSeed(seed).violation, "") << seed;
 }
 
 TEST(OperatorSimulation, ARunDependsOnlyOnItsSeed) {

@@ -1,6 +1,7 @@
 #include "operator/tasks/activities.h"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "operator/tasks/claim_templates.h"
@@ -64,12 +65,19 @@ void NoteSilentServers(Scope& scope) {
   }
 }
 
+bool IsOverdue(const Scope& scope, const BegunReplacement& begun) {
+  return scope.now - begun.since >= std::chrono::minutes(10);
+}
+
+// A move also ends if its eviction had no effect.
 void ForgetFinishedReplacements(Scope& scope) {
   std::erase_if(scope.memory.replacements, [&](const auto& entry) {
     const auto server = std::ranges::find(scope.servers, entry.first, &Server::pod);
     if (server == scope.servers.end()) return true;
     const kube::Object pod = scope.PodOf(*server);
-    return pod != nullptr && kube::UidOf(*pod) != entry.second.pod_uid && scope.Votes(*server);
+    if (pod == nullptr || !scope.Votes(*server)) return false;
+    return kube::UidOf(*pod) != entry.second.pod_uid ||
+           (!scope.LosesVolume(*server) && IsOverdue(scope, entry.second));
   });
 }
 
@@ -105,7 +113,11 @@ void FindReplacements(Scope& scope) {
     const auto known = scope.memory.replacements.find(server.pod);
     const bool is_known = known != scope.memory.replacements.end();
     if (!scope.IsMember(server) || (!is_known && !IsBeingReplaced(scope, server))) continue;
-    scope.activities.Add({is_known ? known->second.activity : Activity::kRepair,
+    // A move that is stuck counts as a repair, because fewer groups may be the way out.
+    const kube::Object pod = scope.PodOf(server);
+    const bool is_stuck =
+        is_known && pod != nullptr && ProblemOf(*pod) && IsOverdue(scope, known->second);
+    scope.activities.Add({is_known && !is_stuck ? known->second.activity : Activity::kRepair,
                           server.pod + " to be replaced", OnPod(server.pod)});
   }
 }

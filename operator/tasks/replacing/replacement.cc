@@ -172,8 +172,16 @@ Outcome PrepareNewVolume(Scope& scope, const Replacement& replacement, const kub
   absl::StatusOr<kube::Json> test = TestClaim(scope, NewStorage(scope, replacement), claim);
   if (!test.ok()) return ApiError(test.status());
   Outcome outcome = SecurePlace(scope, replacement, {.claim = *std::move(test)});
-  if (outcome.done()) outcome = HandOver(scope, *replacement.server, ReasonFor(replacement));
-  return outcome;
+  if (!outcome.done()) return outcome;
+  // The placeholder has no data, so it may run with a template that stops a member.
+  const Server& server = *replacement.server;
+  if (PreviousStamp(scope, server.gid) &&
+      NewTemplateIsInDoubt(scope, resources::ComponentOf(server.gid))) {
+    return Wait(ReasonFor(replacement),
+                server.pod + " keeps its volume until the new template works or is taken back",
+                OnPod(server.pod));
+  }
+  return HandOver(scope, server, ReasonFor(replacement));
 }
 
 // RepairMembers continues a move whose pod has stayed, and that is still the same move.

@@ -32,27 +32,6 @@ std::vector<const Server*> Peers(const Scope& scope, const Server& server) {
   return peers;
 }
 
-// The server has the new template and does not work. A server that only lacks its group or a node
-// says nothing about the template.
-bool FailsWithNewTemplate(const Scope& scope, const Server& server, const kube::Json& pod) {
-  if (kube::TextAt(pod, "/spec/nodeName").empty() || AbsenceOfNode(scope, pod)) return false;
-  return ProblemOf(pod) || !server.status || scope.KeepsUp(server) ||
-         server.status->trouble_code() == shardpb::StatusReply::DISK_FULL;
-}
-
-// Some server of the component, in any group, fails with the new template, and none works with it.
-bool NewTemplateIsInDoubt(const Scope& scope, const std::string& component) {
-  bool fails = false;
-  for (const Server& server : scope.servers) {
-    const kube::Object pod =
-        resources::ComponentOf(server.gid) == component ? scope.PodOf(server) : nullptr;
-    if (pod == nullptr || RunsOldTemplate(scope, server.gid, *pod)) continue;
-    if (IsReady(*pod)) return false;
-    fails |= FailsWithNewTemplate(scope, server, *pod);
-  }
-  return fails;
-}
-
 // The server has never run in this pod, or Kubernetes cannot start it again. Deleting the pod then
 // loses nothing, unless its claim is being deleted.
 bool NeverStarts(const Server& server, const kube::Json& pod) {

@@ -93,9 +93,9 @@ bool IsUntried(const Scope& scope, uint64_t gid, const Json& set, const Json& re
 bool IsWorthKeeping(const Scope& scope, uint64_t gid, const Json& set, const Json& resting) {
   const int tls_steps =
       static_cast<int>(resources::TlsOf(resting).step) - static_cast<int>(scope.pod_tls.step);
-  return !scope.cluster_id.empty() && scope.IsCore(gid) &&
-         kube::At<int>(set, "/spec/replicas", 1) > 0 && !IsUntried(scope, gid, set, resting) &&
-         !LacksSettings(scope, set) && std::abs(tls_steps) <= 1;
+  return scope.IsCore(gid) && kube::At<int>(set, "/spec/replicas", 1) > 0 &&
+         !IsUntried(scope, gid, set, resting) && !LacksSettings(scope, set) &&
+         std::abs(tls_steps) <= 1;
 }
 
 // The last pod with the previous template is gone, or is the canary.
@@ -218,6 +218,14 @@ kube::Object NewestSet(const Scope& scope, uint64_t gid) {
       .value_or(scope.SetOf(gid));
 }
 
+// The server has the new template and does not work. A server that only lacks its group or a node
+// says nothing about the template.
+bool FailsWithNewTemplate(const Scope& scope, const Server& server, const kube::Json& pod) {
+  if (kube::TextAt(pod, "/spec/nodeName").empty() || AbsenceOfNode(scope, pod)) return false;
+  return ProblemOf(pod) || !server.status || scope.KeepsUp(server) ||
+         server.status->trouble_code() == shardpb::StatusReply::DISK_FULL;
+}
+
 }  // namespace
 
 Json RestingTemplate(const Json& set) {
@@ -255,6 +263,18 @@ resources::Spread PresentSpread(const Scope& scope, uint64_t gid) {
 bool IsRestarting(const Scope& scope, const Server& server) {
   const kube::Object pod = scope.PodOf(server);
   return pod == nullptr || (kube::IsDeleting(*pod) && !AbsenceOfNode(scope, *pod));
+}
+
+bool NewTemplateIsInDoubt(const Scope& scope, const std::string& component) {
+  bool fails = false;
+  for (const Server& server : scope.servers) {
+    const kube::Object pod =
+        resources::ComponentOf(server.gid) == component ? scope.PodOf(server) : nullptr;
+    if (pod == nullptr || RunsOldTemplate(scope, server.gid, *pod)) continue;
+    if (IsReady(*pod)) return false;
+    fails |= FailsWithNewTemplate(scope, server, *pod);
+  }
+  return fails;
 }
 
 }  // namespace kdb::tasks

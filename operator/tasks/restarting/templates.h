@@ -33,4 +33,7 @@ resources::Spread PresentSpread(const Scope& scope, uint64_t gid);
 // The server's pod is being replaced, and its node is there to do that.
 bool IsRestarting(const Scope& scope, const Server& server);
 
+// Some server of the component, in any group, fails with the new template, and none works with it.
+bool NewTemplateIsInDoubt(const Scope& scope, const std::string& component);
+
 }  // namespace kdb::tasks
