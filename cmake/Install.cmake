@@ -5,7 +5,7 @@ install(TARGETS kdb-kv kdb-meta kdb-proxy kdbctl kdb-backup RUNTIME DESTINATION 
 install(FILES CONTRIBUTING.md LICENSE README.md SECURITY.md DESTINATION ${docs} COMPONENT manual)
 # README.md leads to these.
 file(GLOB_RECURSE pages RELATIVE ${CMAKE_SOURCE_DIR} CONFIGURE_DEPENDS docs/*.md docs/*.svg pkg/*.md e2e/*.md operator/*.md proto/kv.proto
-     charts/eraftkdb-operator/dashboards/*.json charts/eraftkdb-operator/files/alerts.yaml)
+     charts/eraftkdb-operator/dashboards/*.json charts/eraftkdb-operator/files/alerts.yaml manifests/examples/*.yaml)
 foreach(page ${pages})
   get_filename_component(folder ${page} DIRECTORY)
   install(FILES ${page} DESTINATION ${docs}/${folder} COMPONENT manual)
