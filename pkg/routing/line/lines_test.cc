@@ -221,6 +221,18 @@ TEST_F(LinesTest, DeferredOpsTakeNoRoom) {
   EXPECT_EQ(started_, "a");
 }
 
+TEST_F(LinesTest, APipelineDoesNotPileUpBehindAClosedSlot) {
+  Fill(set1_);
+  const std::string large = set1_ + std::string(100'000, 'v');
+  Client("a").Send(large, 100, large.size());
+  for (const size_t batch : {1U, 2U}) {
+    links_.Of(1)->Executed(batch, {CodeResult(wire::ResultCode::kFrozen)});
+  }
+  RunFor(100 * kMs);
+  EXPECT_LE(started_.size(), 11u);
+  EXPECT_TRUE(Client("a").in_line());
+}
+
 TEST_F(LinesTest, OnlyTheNextCommandHasADeadline) {
   Fill(set1_);
   Client("a").Send(set1_, 2);

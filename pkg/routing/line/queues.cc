@@ -42,7 +42,11 @@ std::span<const Queues::Need> Queues::NeedsOf(const NextCommand& next) {
   }
   auto is_elsewhere = [this](const Need& need) { return need.queue.gid != needs_[0].queue.gid; };
   if (needs_.empty() || std::ranges::any_of(needs_, is_elsewhere)) Add({{QueueId::kUnbounded}});
-  if (next.pipelined) Add({{QueueId::kPipelined}});
+  if (next.pipelined) {
+    Add({{QueueId::kPipelined}});
+  } else {
+    std::erase_if(needs_, [](const Need& need) { return need.queue.kind == QueueId::kPipelined; });
+  }
   return needs_;
 }
 
@@ -61,7 +65,10 @@ void Queues::AddCommand(const redis::Command& command, std::span<const std::stri
 void Queues::AddSlot(shard::Slot slot, QueueId::Kind kind) {
   const SlotRoute& route = routes_[slot];
   if (route.owner.gid != 0) Add({{kind, route.owner.gid}, slot});
-  if (!route.open()) Add({{QueueId::kUnbounded}});
+  if (route.open()) return;
+  Add({{QueueId::kUnbounded}});
+  // Parked ops take no room, and all enter the queue when their slot opens. So pipelines wait.
+  if (route.owner.gid != 0) Add({{QueueId::kPipelined, route.owner.gid}, slot});
 }
 
 void Queues::Add(const Need& need) {
@@ -76,6 +83,7 @@ size_t Queues::LoadOf(QueueId queue) const {
     if (exhausted) return kNoRoom;
     return queue.kind == QueueId::kPipelined && memory_is_short() ? limit() : 0;
   }
+  if (queue.kind == QueueId::kPipelined) return live_.bytes() > 2 * limit() ? kNoRoom : 0;
   const Groups::Load load = groups_.LoadOf(queue.gid);
   if (exhausted && load.ops >= kAssuredOps) return kNoRoom;
   return queue.kind == QueueId::kWrites ? load.writes : load.reads;
