@@ -45,24 +45,28 @@ TEST_F(CanaryTest, TheCanaryGetsThePreviousTemplateWhenASecondMemberIsDown) {
 }
 
 TEST_F(CanaryTest, ATemplateThatFailsOnlyWithDataCostsNoVolume) {
-  Install(R"({"replacementDelay": "30s", "meta": {"replicas": 1}, "shards": {"replicas": 5}})", 6);
+  Install(R"({"replacementDelay": "30s", "shards": {"count": 2}})");
+  // One member of the second group gets a node of its own.
+  const auto first_nodes = world_.api.NamesOf(kube::kNode);
+  for (const std::string& node : first_nodes) world_.SetCordon(node, true);
+  const std::string own_node = world_.AddNode();
+  LoseVolume("my-shard-2-0");
+  ASSERT_EQ(Settle(), "Healthy");
+  for (const std::string& node : first_nodes) world_.SetCordon(node, false);
+  const int64_t deleted = VolumesDeleted();
+
   Change(R"({"config": {"kv": {"log-level": "debug"}}})");
   const auto is_canary = [&](const Json& pod) {
     return kube::NameOf(pod).starts_with("my-shard-") && !IsOutdated(pod, world_.Cluster()["spec"]);
   };
   Await([&] { return CountPods(is_canary) == 1; });
-  std::string other_node;
   for (const Json* pod : world_.All(kube::kPod)) {
-    if (is_canary(*pod)) {
-      world_.hanging_pods.insert(kube::UidOf(*pod));
-    } else if (!ClaimOfPod(*pod).empty() && NodeOfPod(*pod) != NodeOf("my-meta-0")) {
-      other_node = NodeOfPod(*pod);
-    }
+    if (is_canary(*pod)) world_.hanging_pods.insert(kube::UidOf(*pod));
   }
-  world_.SetNodeReady(other_node, false);
-  rig_.Wait(std::chrono::seconds(90));
+  world_.SetNodeReady(own_node, false);
+  rig_.Wait(std::chrono::minutes(5));
   EXPECT_EQ(CountPods(IsPlaceholder), 1);
-  EXPECT_EQ(VolumesDeleted(), 0);
+  EXPECT_EQ(VolumesDeleted(), deleted);
 }
 
 TEST_F(CanaryTest, AStatefulSetThatIsRecreatedForLargerVolumesKeepsThePreviousTemplate) {

@@ -98,6 +98,14 @@ bool IsWorthKeeping(const Scope& scope, uint64_t gid, const Json& set, const Jso
          std::abs(tls_steps) <= 1;
 }
 
+// A group keeps the architecture that it joins with, so a new cluster must change it at once.
+bool MustStartElsewhere(const Scope& scope, const Json& resting, const Json& wanted) {
+  constexpr char kArchitecture[] = "/spec/nodeSelector/kubernetes.io~1arch";
+  const std::string architecture = kube::TextAt(wanted, kArchitecture);
+  const std::string before = kube::TextAt(resting, kArchitecture);
+  return scope.cluster_id.empty() && !before.empty() && architecture != before;
+}
+
 // The last pod with the previous template is gone, or is the canary.
 bool RestartsAreOver(const Scope& scope, uint64_t gid, const Json& previous, const Json& wanted,
                      const Server* canary) {
@@ -132,6 +140,7 @@ class GroupWriter {
     const bool changes = resting.is_null() || StampOf(resting) != StampOf(wanted);
     Outcome accepted;
     if (changes && !resting.is_null() && IsWorthKeeping(scope_, gid_, present_, resting) &&
+        !MustStartElsewhere(scope_, resting, wanted) &&
         !RestartsAreOver(scope_, gid_, resting, wanted, canary)) {
       accepted = TryApply(scope_, Of(kube::kStatefulSet));
       GiveSpread(usual, &resting);
