@@ -32,6 +32,21 @@ struct Flags {
   process::TlsSettings client_tls;
 };
 
+void AddAccessSettings(config::Settings& s, Flags* f) {
+  s.Add("password-file", &f->proxy.password_file,
+        "File with the default user's passwords, one per line, reloaded when it changes; empty: no "
+        "password");
+  s.Add("extra-password-file", &f->proxy.extra_password_file,
+        "File with more passwords beside those of password-file; it may be missing or empty");
+  s.AcceptVariable("extra-password-file");
+  s.AddPhrases(
+      "disable-commands", &f->disabled_commands,
+      "Commands that no user may run, even in transactions and scripts, comma-separated, as in "
+      "FLUSHALL,FLUSHDB. Clients get -NOPERM",
+      [](const std::string& text) { return acl::ParseDisabledCommands(text).status(); });
+  s.AcceptVariable("disable-commands");
+}
+
 void AddSettings(config::Settings& s, Flags* f) {
   s.Add("listen", &f->proxy.listen, "host:port for Redis clients, comma-separated if several",
         config::IsListenAddress);
@@ -56,18 +71,7 @@ void AddSettings(config::Settings& s, Flags* f) {
           return text.empty() ? absl::OkStatus() : config::IsPeerAddress(text);
         });
   s.Add("io-threads", &f->proxy.io_threads, "Maximum number of threads that serve clients", 1, 256);
-  s.Add("password-file", &f->proxy.password_file,
-        "File with the default user's passwords, one per line, reloaded when it changes; empty: no "
-        "password");
-  s.Add("extra-password-file", &f->proxy.extra_password_file,
-        "File with more passwords beside those of password-file; it may be missing or empty");
-  s.AcceptVariable("extra-password-file");
-  s.AddPhrases(
-      "disable-commands", &f->disabled_commands,
-      "Commands that no user may run, even in transactions and scripts, comma-separated, as in "
-      "FLUSHALL,FLUSHDB. Clients get -NOPERM",
-      [](const std::string& text) { return acl::ParseDisabledCommands(text).status(); });
-  s.AcceptVariable("disable-commands");
+  AddAccessSettings(s, f);
   process::AddClientTlsSettings(s, &f->client_tls);
   process::AddTlsSettings(s, &f->tls);
   s.AddDuration("deadline", &f->proxy.deadline,

@@ -28,7 +28,7 @@ class Promises {
 
  private:
   struct Departure {
-    Clock::Duration time;
+    Clock::Duration time{};
     std::string node;
     std::string storage;
   };

@@ -21,8 +21,8 @@ constexpr uint32_t During(Each... activity) {
 }
 
 struct ActivityRule {
-  Activity activity;
-  const char* description;
+  Activity activity{};
+  const char* description = "";
   uint32_t does_not_start = 0;
   bool only_own_group = false;
 };

@@ -31,9 +31,9 @@ struct Applied {
 
 // A repair or a move, until the member's successor votes.
 struct BegunReplacement {
-  Activity activity;
+  Activity activity{};
   std::string pod_uid;  // of the old pod
-  std::chrono::nanoseconds since;
+  std::chrono::nanoseconds since{};
 };
 
 // Kept between passes. A new operator starts without it, which never makes a volume go sooner.

@@ -90,7 +90,8 @@ void Names::OnAnswer(const std::string& host, absl::StatusOr<IpAddresses> found)
   Tell(std::exchange(name.listeners, {}), name.error, Known(host, name));
 }
 
-// By value: a listener may ask again.
+// The arguments are copies, because a listener may ask again and so change the originals.
+// NOLINTBEGIN(performance-unnecessary-value-param)
 void Names::Tell(std::vector<std::weak_ptr<Listener>> listeners, absl::Status error,
                  IpAddresses known) {
   for (const std::weak_ptr<Listener>& weak : listeners) {
@@ -99,6 +100,7 @@ void Names::Tell(std::vector<std::weak_ptr<Listener>> listeners, absl::Status er
     error.ok() ? listener->OnFound(known) : listener->OnNotFound(error);
   }
 }
+// NOLINTEND(performance-unnecessary-value-param)
 
 void Names::NoteOpened(const std::string& host, const asio::ip::address& address) {
   PutFirst(address, &Of(host).found);

@@ -152,8 +152,9 @@ void Core::BecomeFollower(Term term, NodeId leader) {
     vote_ = kNoNode;
     // Only a term's first timeout grows, because only that one waits for the voters' disks.
     leaderless_terms_ = std::min(leaderless_terms_ + 1, kQuickTerms + kMostTimeoutDoublings);
-    if (!KDB_MUTANT(election_timeout_is_fixed))
-      timeout_ <<= std::max(leaderless_terms_ - kQuickTerms, 0);
+    if (leaderless_terms_ > kQuickTerms && !KDB_MUTANT(election_timeout_is_fixed)) {
+      timeout_ <<= leaderless_terms_ - kQuickTerms;
+    }
   }
   role_ = Role::kFollower;
   leader_ = leader;

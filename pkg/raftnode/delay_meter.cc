@@ -24,7 +24,7 @@ raft::Delay DelayMeter::Tick(Clock::Duration now, const Waits& waits) {
            raft::Delay::kSync);
   // A disk whose syncs outlast the window would seem to recover at the start of each sync.
   if (waits.unfinished_sync > window_ / 2) add_disk(syncs_.front(), raft::Delay::kSync);
-  if (!KDB_MUTANT(delay_ignores_reads)) add_disk(waits.read, raft::Delay::kRead);
+  add_disk(KDB_MUTANT(delay_ignores_reads) ? Clock::Duration(0) : waits.read, raft::Delay::kRead);
   Add(now, KDB_MUTANT(delay_ignores_ticks) ? Clock::Duration(0) : paused, raft::Delay::kCpu);
   while (now - peaks_.front().at > window_) peaks_.pop_front();
   return peaks_.front().delay;
