@@ -162,10 +162,9 @@ void RequireNodeTerms(const Json& terms, Json* spec) {
 }
 
 // A missing request would follow the limit. Extended resources must request their limit.
-// A memory request of zero would pass an overdrawn quota, which then refuses the successor. The
-// CPU request is zero, because a node may have no CPU left.
+// A request of zero would pass an overdrawn quota, which then refuses the successor.
 void RequestLittle(Json* container) {
-  Json resources{{"requests", {{"cpu", "0"}, {"memory", "1Mi"}}}};
+  Json resources{{"requests", {{"cpu", "1m"}, {"memory", "1Mi"}}}};
   for (const auto& [name, limit] : kube::PartAt(*container, "/resources/limits").items()) {
     if (name != "cpu" && name != "memory" && name != "ephemeral-storage") continue;
     resources["limits"][name] = limit;

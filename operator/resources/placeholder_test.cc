@@ -52,7 +52,7 @@ TEST(PlaceholderJobTest, AntiAffinityIgnoresTheMemberAndAvoidsRivals) {
 TEST(PlaceholderJobTest, AChangeOfStorageRequestsNoRoom) {
   Json pod = PlaceholderPod({.needs_room = false});
   EXPECT_EQ(pod["spec"]["containers"][0]["resources"], Json::parse(R"({
-      "requests": {"cpu": "0", "memory": "1Mi"}, "limits": {"memory": "512Mi"}})"));
+      "requests": {"cpu": "1m", "memory": "1Mi"}, "limits": {"memory": "512Mi"}})"));
 }
 
 TEST(PlaceholderJobTest, TheNodeMustAlsoReachAVolumeThatStays) {

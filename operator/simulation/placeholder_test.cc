@@ -15,7 +15,7 @@ class PlaceholderTest : public ScriptedTest {
   static constexpr char kQuick[] = R"({"replacementDelay": "30s", "proxy": {"replicas": 1}})";
 
   void CrowdAllNodes() {
-    for (const std::string& node : world_.api.NamesOf(kube::kNode)) CrowdNode(world_, node);
+    for (const std::string& node : world_.api.NamesOf(kube::kNode)) CrowdNode(world_, node, 5);
   }
   void LoseNodeWithoutRoom() {
     Install(kQuick);
