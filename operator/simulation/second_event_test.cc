@@ -299,7 +299,8 @@ TEST_F(SecondEventTest, ASizeThatOnlyANewGroupHasCanBeTakenBack) {
 }
 
 TEST_F(SecondEventTest, VolumesFromAnotherNamespaceAreNamed) {
-  Install();
+  Install(kStore);
+  ASSERT_FALSE(world_.api.NamesOf(kube::kCronJob).empty());
   for (catalog::Member& member : *world_.servers.catalog.mutable_meta()->mutable_members()) {
     std::string& address = *member.mutable_address();
     address.replace(address.find(kNamespace), 4, "old");
@@ -307,6 +308,11 @@ TEST_F(SecondEventTest, VolumesFromAnotherNamespaceAreNamed) {
   EXPECT_EQ(Settle(), "NamespaceChanged");
   EXPECT_THAT(message_, HasSubstr("from the namespace old"));
   EXPECT_EQ(world_.Find(kube::kDeployment, "my-proxy"), nullptr);
+  EXPECT_TRUE(world_.api.NamesOf(kube::kCronJob).empty());
+  world_.Create(kube::kBackup, {{"metadata", {{"name", "now"}}}, {"spec", {{"cluster", kName}}}});
+  Ticks(20);
+  EXPECT_THAT(kube::TextAt(*world_.Find(kube::kBackup, "now"), "/status/conditions/0/message"),
+              HasSubstr("another namespace"));
 }
 
 TEST_F(SecondEventTest, ARescueWhosePodHangsStallsWithinTwoMinutes) {

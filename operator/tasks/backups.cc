@@ -159,6 +159,7 @@ RequestState AdvanceRequest(Scope& scope, const kube::Json& request) {
     return StateOfRequest(scope, *job);
   }
   if (cluster.hibernate) return {"Pending", "the cluster is hibernated"};
+  if (scope.memory.foreign_namespace) return {"Pending", "the volumes are from another namespace"};
   if (!HasData(scope)) return {"Pending", "the cluster is being created"};
   Outcome outcome = CheckBackupInputs(scope, *cluster.backup);
   if (outcome.done() && !CanBeBackedUp(scope)) {
