@@ -51,7 +51,7 @@ void LineClient::LeaveLine() {
   const Clock::Duration now = lines->parts_.clock.Monotonic();
   const Clock::Duration deadline = lines->parts_.options.deadline;
   if (lines->HasWaitedLong(*this) && now - since_ < deadline) {
-    lines->lines_.at(need_.queue).impatient_until = now + deadline;
+    lines->impatient_until_[need_.queue] = now + deadline;
   }
   lines->Remove(*this);
 }
@@ -72,6 +72,8 @@ bool Lines::Admit(LineClient& client, const NextCommand& next) {
   const bool has_waited = is_served && turn_.commands == 0;
   const bool in_turn = has_waited || (is_served && turn_.bytes + next.bytes <= kTurnBytes);
   for (const Queues::Need& need : queues_.NeedsOf(next)) {
+    // A newer client's single command would pass a first turn in the pipelines' line.
+    if (need.queue.kind == QueueId::kPipelined && client.started_bytes_ < kTurnBytes) continue;
     if (HasRoom(need.queue, client, in_turn)) continue;
     if (!has_waited) {
       client.number_ = ++last_number_;
@@ -80,9 +82,10 @@ bool Lines::Admit(LineClient& client, const NextCommand& next) {
     }
     client.need_ = need;
     Insert(client);
-    Line& line = lines_.at(need.queue);
-    if (next.bytes > kLargeCommandBytes && client.since_ >= line.impatient_until) {
-      line.first_open.erase(client.number_);
+    std::erase_if(impatient_until_,
+                  [&](const auto& entry) { return entry.second <= client.since_; });
+    if (next.bytes > kLargeCommandBytes && !impatient_until_.contains(need.queue)) {
+      lines_.at(need.queue).first_open.erase(client.number_);
     }
     return false;
   }

@@ -115,8 +115,6 @@ class Lines {
     int64_t owed_to_oldest = 0;  // the longest waiting client is next while this is positive
     size_t last_load = 0;        // of the queue, after the last Serve
     size_t freed = 0;            // since then
-    // One deadline after the last client gave up.
-    Clock::Duration impatient_until{};
   };
   struct Turn {
     LineClient* client = nullptr;
@@ -144,6 +142,8 @@ class Lines {
   Queues queues_;
   Task check_hang_ups_;
   std::map<QueueId, Line> lines_;
+  // One deadline after the queue's last client gave up. An entry outlives the queue's line.
+  std::map<QueueId, Clock::Duration> impatient_until_;
   Clients hung_up_;  // of all lines
   Clients gave_up_;  // those of hung_up_ that the next Serve refuses
   Turn turn_;

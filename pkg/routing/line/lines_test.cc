@@ -162,6 +162,17 @@ TEST_F(LinesTest, LargeCommandsGoOldestFirstUntilAClientGivesUp) {
   EXPECT_EQ(started_, "qae");
 }
 
+TEST_F(LinesTest, LargeRetriesGoNewestFirstAfterAllClientsGaveUp) {
+  Fill(set1_);
+  Client("x").Send(set1_);
+  RunFor(200 * kMs);
+  Client("x").NoteHangUp();
+  RunFor(25 * kMs);
+  for (const char* name : {"a", "b", "c"}) Client(name).Send(set1_, 1, 1 << 20);
+  Answer(1);
+  EXPECT_EQ(started_, "c");
+}
+
 TEST_F(LinesTest, AClientThatGivesUpDoesNotReorderAnotherGroup) {
   Fill(set1_);
   Fill(set2_);
@@ -231,6 +242,14 @@ TEST_F(LinesTest, APipelineDoesNotPileUpBehindAClosedSlot) {
   RunFor(100 * kMs);
   EXPECT_LE(started_.size(), 11u);
   EXPECT_TRUE(Client("a").in_line());
+}
+
+TEST_F(LinesTest, NoNewerClientPassesAShortPipelineWhileMemoryIsShort) {
+  Start({.max_queued_bytes = 100'000});
+  Client("a").Send(set_parked_ + std::string(60'000, 'v'));
+  Client("b").Send(set1_, 2).NoteHangUp();
+  Client("c").Send(set1_);
+  EXPECT_EQ(started_, "abbc");
 }
 
 TEST_F(LinesTest, OnlyTheNextCommandHasADeadline) {
@@ -338,9 +357,9 @@ TEST_F(LinesTest, NoRoomGoesToACommandThatIsAboutToTimeOut) {
 TEST_F(LinesTest, ParkedCommandsAreBoundedByMemoryAndStopNoGroup) {
   Start({.max_queued_bytes = 100'000});
   const std::string large = set_parked_ + std::string(30'000, 'v');
-  Client("a").Send(large, 10);
+  Client("a").Send(large, 10, large.size());
   for (const char* name : {"b", "c", "d"}) Client(name).Send(large);
-  Client("q").Send(set2_, 2);
+  Client("q").Send(set2_, 2, kTurnBytes);
   Settle();
   EXPECT_EQ(started_, "aabcq");
   Answer(2, 2);

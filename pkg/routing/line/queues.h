@@ -26,8 +26,8 @@ struct QueueId {
   enum Kind : uint8_t {
     kReads,
     kWrites,
-    // The other kinds belong to no group, and stand for the router's memory.
-    kPipelined,  // is full above half of max-queued
+    // The other kinds stand for the router's memory.
+    kPipelined,  // is full above half of max-queued; with a gid, it waits for a closed slot
     kUnbounded,  // is full above max-queued; for commands that would wait outside a group's queue
     kAnswered,   // is never full; a client comes here from kPipelined when it has all its replies
   };
