@@ -347,7 +347,7 @@ void RaftTransport::SetPeers(std::vector<raftnode::Peer> peers, raft::Index memb
   }
   // A sole member needs no votes, so no peer can keep its copy from leading.
   if (to_self_ != nullptr) std::exchange(to_self_, nullptr)->Close();
-  if (peers_.empty() && !peers.empty()) {
+  if (peers_.empty() && !peers.empty() && !KDB_MUTANT(sole_copy_leads)) {
     to_self_ = std::make_shared<Lane>(shared_, peers.front());
     to_self_->Start({});
   }

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "pkg/base/mutant.h"
 #include "pkg/redis/command.h"
 
 namespace kdb::proxy {
@@ -57,7 +58,7 @@ void ShardWatch::NoteAnswers(std::span<const uint64_t> gids, Clock::Duration now
       }
       if (now - group.last_answer < kPatience) continue;
       if (!std::exchange(group.logged, true)) silent.push_back(Describe(gid, group, now));
-      cut_off |= AnswersOthersLocked(group, now);
+      cut_off |= AnswersOthersLocked(group, now) && !KDB_MUTANT(cut_off_proxy_stays);
     }
     cut_off_.store(cut_off, std::memory_order_relaxed);
   }

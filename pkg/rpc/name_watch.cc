@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "pkg/base/host_port.h"
+#include "pkg/base/mutant.h"
 
 namespace kdb::rpc {
 namespace {
@@ -31,7 +32,7 @@ bool NameWatch::HasMoved(Time now) {
     asked_at_ = now;
     names_.refresh(host_);
   }
-  return names_.moves(host_) != moves_;
+  return names_.moves(host_) != moves_ && !KDB_MUTANT(moved_name_keeps_channel);
 }
 
 }  // namespace kdb::rpc

@@ -68,7 +68,9 @@ void Queues::AddSlot(shard::Slot slot, QueueId::Kind kind) {
   if (route.open()) return;
   Add({{QueueId::kUnbounded}});
   // Parked ops take no room, and all enter the queue when their slot opens. So pipelines wait.
-  if (route.owner.gid != 0) Add({{QueueId::kPipelined, route.owner.gid}, slot});
+  if (route.owner.gid != 0 && !KDB_MUTANT(pipeline_piles_up)) {
+    Add({{QueueId::kPipelined, route.owner.gid}, slot});
+  }
 }
 
 void Queues::Add(const Need& need) {
@@ -78,7 +80,8 @@ void Queues::Add(const Need& need) {
 size_t Queues::LoadOf(QueueId queue) const {
   if (queue.kind == QueueId::kAnswered) return 0;
   if (KDB_MUTANT(line_is_shared)) return groups_.LargestLoad();
-  const bool exhausted = live_.bytes() > options_.max_queued_bytes;
+  const bool exhausted =
+      live_.bytes() > options_.max_queued_bytes && !KDB_MUTANT(max_queued_is_ignored);
   if (queue.gid == 0) {
     if (exhausted) return kNoRoom;
     return queue.kind == QueueId::kPipelined && memory_is_short() ? limit() : 0;

@@ -62,6 +62,12 @@ const char* UnitTestProgram(Finder finder) {
       return KDB_MEMBER_TEST;
     case Finder::kNetTest:
       return KDB_NET_TEST;
+    case Finder::kProxyTest:
+      return KDB_PROXY_TEST;
+    case Finder::kRoutingTest:
+      return KDB_ROUTING_TEST;
+    case Finder::kRpcTest:
+      return KDB_RPC_TEST;
     case Finder::kRaftTest:
       return KDB_RAFT_TEST;
     case Finder::kNodeTest:

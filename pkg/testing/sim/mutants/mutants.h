@@ -16,6 +16,9 @@ enum class Finder {
   kServerTest,
   kMemberTest,
   kNetTest,
+  kProxyTest,
+  kRoutingTest,
+  kRpcTest,
   kRaftTest,
   kNodeTest,  // pkg/testing/raftnode_*_test.cc
 };
@@ -390,6 +393,10 @@ inline constexpr Mutant kMutants[] = {
      Finder::kNetTest, 1, "NamesTest.OutsideKubernetesASourceCountsOnlyWhileAllLookUpsHaveFailed"},
     {"silent_stream_is_kept", "a dead stream waits for TCP's timeout", Finder::kMemberTest, 1,
      "RaftTransportTest.ASilentStreamIsDialledAgain"},
+    {"sole_copy_leads", "the copy of a group's only member serves", Finder::kMemberTest, 1,
+     "MemberStreamsTest.ASoleMemberIsACopyUntilItHasAnAddressOfItsOwn"},
+    {"moved_name_keeps_channel", "a channel stays at an address that another pod has taken",
+     Finder::kRpcTest, 1, "NameWatchTest.OnlyMovesSinceItsStartCount"},
 
     // Sick members.
     {"slow_leader_stays", "a leader with a slow disk keeps leading", Finder::kCluster, 10,
@@ -439,6 +446,12 @@ inline constexpr Mutant kMutants[] = {
      10, "ran after its retry", "gray=1 course=storm"},
     {"closed_waiter_is_served", "turns go to clients that gave up long ago", Finder::kCluster, 10,
      "overload outlasts its cause", "gray=1 course=storm"},
+    {"max_queued_is_ignored", "parked commands take unbounded memory", Finder::kRoutingTest, 1,
+     "LinesTest.ParkedCommandsAreBoundedByMemoryAndStopNoGroup"},
+    {"pipeline_piles_up", "a whole pipeline enters the queue behind a closed slot",
+     Finder::kRoutingTest, 1, "LinesTest.APipelineDoesNotPileUpBehindAClosedSlot"},
+    {"cut_off_proxy_stays", "a proxy that is cut off keeps its clients", Finder::kProxyTest, 1,
+     "ShardWatchTest.IsCutOffWhileASilentGroupAnswersAnotherProxy"},
 };
 
 }  // namespace kdb::sim
