@@ -183,17 +183,26 @@ class ArchiveThreads {
              backups_quiet_until_);
   }
 
+  // A retention of zero only means that no older backup stays. However short the retention is,
+  // backups by age take at most a tenth of the time.
+  std::optional<seconds> MaxBackupAge() const {
+    if (!retention_ || retention_->keep == seconds(0)) return std::nullopt;
+    return std::max(retention_->keep / 2, std::chrono::ceil<seconds>(10 * last_backup_took_));
+  }
+
   // Each failed backup leaves pieces in the store for a day, so the next one waits longer.
   absl::Status BackUpIfNeeded() {
-    KDB_ASSIGN_OR_RETURN(const std::string why, archiver_.WhyBackUp());
+    KDB_ASSIGN_OR_RETURN(const std::string why, archiver_.WhyBackUp(MaxBackupAge()));
     if (why.empty()) return absl::OkStatus();
     run_.logger()->info("taking a backup: {}", why);
     backoff_ = std::min(2 * backoff_, kLongestBackoff);
     backuppb::Manifest manifest;
     const uint64_t bytes_before = patient_.uploaded_bytes();
+    const Clock::Duration began = run_.clock().Monotonic();
     const absl::Status created = CreateAndTell(run_, servers_, patient_, &manifest);
     metrics_.uploaded.Increment(static_cast<double>(patient_.uploaded_bytes() - bytes_before));
     KDB_RETURN_IF_ERROR(created);
+    last_backup_took_ = run_.clock().Monotonic() - began;
     backoff_ = interval_;
     return archiver_.WhyBackUp().status();  // the metrics show the new backup at once
   }
@@ -214,6 +223,7 @@ class ArchiveThreads {
   Clock::Duration uploads_quiet_until_{0};
   Clock::Duration backups_quiet_until_{0};
   seconds backoff_ = interval_;
+  Clock::Duration last_backup_took_{0};
   Clock::Duration next_look_{0};
   Clock::Duration next_prune_{0};
 

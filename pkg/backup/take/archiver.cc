@@ -342,7 +342,7 @@ absl::Status Archiver::RefreshBackups() {
   return absl::OkStatus();
 }
 
-absl::StatusOr<std::string> Archiver::WhyBackUp() {
+absl::StatusOr<std::string> Archiver::WhyBackUp(std::optional<std::chrono::seconds> max_age) {
   KDB_RETURN_IF_ERROR(FindStartOfRun());
   KDB_RETURN_IF_ERROR(RefreshBackups());
   const catalog::Catalog catalog = parts_.servers.Catalog();
@@ -374,6 +374,8 @@ absl::StatusOr<std::string> Archiver::WhyBackUp() {
   }
   if (!newest.groups().empty() && HasDigests(newest) && !HasDigests(backup.mark))
     return "the last backup is from before the upgrade";
+  if (max_age && std::chrono::seconds((newest.time_ms() - backup.mark.time_ms()) / 1000) > *max_age)
+    return "the last backup is older than half of the retention";
   KDB_ASSIGN_OR_RETURN(const bool other, IsOfOtherHistory(id, backup.mark, newest, timeline));
   return other ? "the cluster has gone back in time since the last backup" : "";
 }

@@ -60,8 +60,9 @@ class Archiver {
   // Whether Upload has anything to upload. Thread-safe.
   bool HasWaitingMarks();
   // Now and then. Returns why a new backup is needed, or nothing. It returns nothing while a group
-  // is silent or being rescued, because no backup can be taken then.
-  absl::StatusOr<std::string> WhyBackUp();
+  // is silent or being rescued, because no backup can be taken then. A backup that is older than
+  // `max_age` needs a successor, because prune always keeps the newest backup and its log.
+  absl::StatusOr<std::string> WhyBackUp(std::optional<std::chrono::seconds> max_age = {});
   // This machine's time, less what it was ahead of the cluster's at the last mark. Thread-safe.
   int64_t ClusterNowMs() const { return parts_.clock.WallMillis() - ahead_ms_; }
 

@@ -138,6 +138,20 @@ TEST_F(ArchiveTest, AGroupThatTheNewestBackupLacksComesFromAnOlderOne) {
   EXPECT_EQ(BackUpIfNeeded(), "group 3 is new");
 }
 
+TEST_F(ArchiveTest, AnOldBackupNeedsASuccessorAlsoAfterARestart) {
+  constexpr std::chrono::seconds kMaxAge{10};
+  Begin();
+  Pass(9);
+  EXPECT_EQ(archiver_->WhyBackUp(kMaxAge).value(), "");
+  Restart();
+  Pass(3);
+  EXPECT_EQ(archiver_->WhyBackUp().value(), "");
+  EXPECT_EQ(archiver_->WhyBackUp(kMaxAge).value(),
+            "the last backup is older than half of the retention");
+  BackUp();
+  EXPECT_EQ(archiver_->WhyBackUp(kMaxAge).value(), "");
+}
+
 TEST_F(ArchiveTest, ANewGroupIsReplayedFromItsFirstEntry) {
   Begin();
   cluster_.AddGroup();
