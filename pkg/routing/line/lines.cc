@@ -185,6 +185,11 @@ void Lines::RefuseOverdue() {
   while (!gave_up_.empty()) Refuse(OldestOf(gave_up_), kHungUpText);
   const Clock::Duration overdue = parts_.clock.Monotonic() - parts_.options.deadline;
   for (auto& [queue, line] : lines_) {
+    // Once its slot opens, a retry no longer needs this line, and may already have run.
+    while (queue.kind == QueueId::kUnbounded && !line.first_hung_up.empty() &&
+           HasWaitedLong(OldestOf(line.first_hung_up))) {
+      Refuse(OldestOf(line.first_hung_up), kHungUpText);
+    }
     while (!line.all.empty() && OldestOf(line.all).since_ <= overdue) {
       LineClient& client = OldestOf(line.all);
       parts_.metrics.timeouts.Increment();

@@ -368,6 +368,15 @@ TEST_F(LinesTest, ParkedCommandsAreBoundedByMemoryAndStopNoGroup) {
   EXPECT_THAT(Client("d").replies, ElementsAre(HasSubstr("max-queued")));
 }
 
+TEST_F(LinesTest, AClientThatHungUpDoesNotWaitLongForMemory) {
+  Start({.max_queued_bytes = 100'000});
+  Client("a").Send(set_parked_ + std::string(110'000, 'v'));
+  Client("b").Send(set_parked_).NoteHangUp();
+  RunFor(200 * kMs);
+  EXPECT_EQ(started_, "a");
+  EXPECT_EQ(Dropped(), 1);
+}
+
 TEST_F(LinesTest, AClientMayEndBeforeOrAfterItsRouter) {
   Fill(set1_);
   for (const char* name : {"a", "b", "c"}) Client(name).Send(set1_);
