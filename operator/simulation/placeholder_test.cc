@@ -14,8 +14,10 @@ class PlaceholderTest : public ScriptedTest {
  protected:
   static constexpr char kQuick[] = R"({"replacementDelay": "30s", "proxy": {"replicas": 1}})";
 
-  void CrowdAllNodes() {
-    for (const std::string& node : world_.api.NamesOf(kube::kNode)) CrowdNode(world_, node, 5);
+  void CrowdAllNodes(int spare_millicores = 0) {
+    for (const std::string& node : world_.api.NamesOf(kube::kNode)) {
+      CrowdNode(world_, node, spare_millicores);
+    }
   }
   void LoseNodeWithoutRoom() {
     Install(kQuick);
@@ -185,10 +187,15 @@ TEST_F(PlaceholderTest, APlaceholderUsesUpNoHandMadeVolume) {
   EXPECT_EQ(std::ranges::count_if(world_.All(kube::kVolume), is_used_up), 2);
 }
 
-TEST_F(PlaceholderTest, AChangeOfStorageNeedsNoSpareRoom) {
+TEST_F(PlaceholderTest, AChangeOfStorageNeedsOnlyOneMillicore) {
   Install(R"({"placement": "Nodes"})");
   CrowdAllNodes();
   Change(R"({"moveMembers": true, "shards": {"storage": {"className": "network"}}})");
+  Settle();
+  EXPECT_THAT(message_, HasSubstr("Insufficient cpu"));
+  EXPECT_EQ(VolumesDeleted(), 0);
+  CrowdAllNodes(/*spare_millicores=*/1);
+  rig_.Wait(minutes(1));
   EXPECT_EQ(Settle(), "Healthy");
   EXPECT_EQ(VolumesDeleted(), 3);
 }
