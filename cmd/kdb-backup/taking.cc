@@ -183,8 +183,8 @@ class ArchiveThreads {
              backups_quiet_until_);
   }
 
-  // A retention of zero only means that no older backup stays. However short the retention is,
-  // backups by age take at most a tenth of the time.
+  // A retention of zero only means that no older backup stays. The last backup's duration keeps a
+  // short retention from causing backups without a pause.
   std::optional<seconds> MaxBackupAge() const {
     if (!retention_ || retention_->keep == seconds(0)) return std::nullopt;
     return std::max(retention_->keep / 2, std::chrono::ceil<seconds>(10 * last_backup_took_));
