@@ -33,6 +33,7 @@ constexpr Rule kMethods[] = {
     {"/kdb.shardpb.Admin/SetLogLevel", kAdmins, kAudited},
     {"/kdb.shardpb.Admin/StartHashReport", kAdmins, kAudited},
     {"/kdb.shardpb.Admin/GetHashReport", kAdmins},
+    {"/kdb.shardpb.Admin/Compact", kAdmins, kAudited},
 
     {"/kdb.limitspb.Limits/Get", kAdmins},
     {"/kdb.limitspb.Limits/Set", kAdmins, kAudited},

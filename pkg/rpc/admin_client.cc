@@ -118,4 +118,14 @@ AdminClient::Replies<shardpb::GetHashReportReply> AdminClient::GetHashReport(
       });
 }
 
+AdminClient::Replies<shardpb::CompactReply> AdminClient::Compact(
+    const std::vector<std::string>& addresses, const shardpb::CompactRequest& request,
+    Timeout timeout) {
+  return CallAll<shardpb::CompactReply>(
+      addresses, request, timeout,
+      [](auto& stub, auto* context, auto* req, auto* reply, auto done) {
+        stub.Compact(context, req, reply, std::move(done));
+      });
+}
+
 }  // namespace kdb::rpc

@@ -49,6 +49,8 @@ class AdminClient final : public AdminCalls {
   Replies<shardpb::GetHashReportReply> GetHashReport(const std::vector<std::string>& addresses,
                                                      const shardpb::GetHashReportRequest& request,
                                                      Timeout timeout);
+  Replies<shardpb::CompactReply> Compact(const std::vector<std::string>& addresses,
+                                         const shardpb::CompactRequest& request, Timeout timeout);
 
   // Later calls to it make a new connection: at once, and whatever was at the address before.
   void Forget(const std::string& address) { connections_.Forget(address); }
