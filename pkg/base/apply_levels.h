@@ -42,5 +42,9 @@ inline constexpr uint32_t kOrderLevel = 13;
 inline constexpr uint32_t kWeightLevel = 13;
 // Databases 1 to 15 can have a limit, at which they refuse writes or evict keys.
 inline constexpr uint32_t kLimitLevel = 13;
+// The leader can throttle the writes to single slots.
+inline constexpr uint32_t kThrottleLevel = 14;
+// A hash check covers a range of keys.
+inline constexpr uint32_t kHashRangeLevel = 14;
 
 }  // namespace kdb

@@ -35,6 +35,8 @@ class File {
 
   // Reads up to `n` bytes at `offset` into `out` (n bytes); a short count means end of file.
   virtual absl::StatusOr<size_t> ReadAt(uint64_t offset, size_t n, char* out) const = 0;
+  // Tells the operating system not to read ahead.
+  virtual absl::Status AdviseRandomReads() { return absl::OkStatus(); }
   // Writes all of `data` at `offset`, extending the file if needed.
   virtual absl::Status WriteAt(uint64_t offset, std::string_view data) = 0;
   // Allocates disk space for [0, size) and extends the file to `size` (zeros), so that later writes

@@ -34,6 +34,12 @@ class Iterator {
   virtual std::string_view value() const = 0;
   virtual absl::Status status()
       const = 0;  // of an iteration that ended: OK, or why it could not go on
+
+  // Allows each move to give up after about `most` deleted keys. Call it before the first move,
+  // and then move only forward.
+  virtual void LimitSkips(size_t /*most*/) {}
+  // If a move gave up, the iterator is not Valid, and no key that it missed is less than this one.
+  virtual std::optional<std::string_view> gave_up_at() const { return std::nullopt; }
 };
 
 inline char FirstByteOf(std::string_view value) { return value.empty() ? '\0' : value.front(); }
@@ -109,12 +115,14 @@ class Engine : public Reader {
   // A copy that this or another engine of its kind made.
   virtual absl::StatusOr<std::unique_ptr<Copy>> OpenCopy(const std::string& dir) const = 0;
   virtual uint64_t ApproximateBytes() const = 0;
-  // The same by partition. Replaced and deleted records may count until they are compacted, unless
-  // their whole partition was deleted. Engines on disks answer without a scan.
+  // Estimates the live bytes of each partition. Replaced and deleted records may count for a while,
+  // unless their whole partition was deleted. Engines on disks answer without a scan.
   virtual absl::StatusOr<PartitionSizes> ApproximateSizes() const { return SizesByScan(*this); }
   // Range deletions written and not yet flushed. The engine keeps them few, where they are dear
   // (design 2): Write starts a flush.
   virtual uint64_t UnflushedRangeDeletes() const = 0;
+  // Starts to rewrite all files without their replaced and deleted records, and returns at once.
+  virtual void StartCompaction() {}
   // The end is near: calls and background work that wait for descriptors or memory fail from now
   // on.
   virtual void StopWaiting() {}

@@ -295,6 +295,13 @@ class BufferedEngine final : public Engine {
     const uint64_t waiting = view->written ? 0 : view->older.range_count();
     return engine_->UnflushedRangeDeletes() + view->younger.range_count() + waiting;
   }
+  void StartCompaction() override {
+    role_.Post([this] {
+      // Only flushed deletions free space. After an error, the next Write tries again.
+      if (!Flush().ok()) failed_ = true;
+      engine_->StartCompaction();
+    });
+  }
   void StopWaiting() override { engine_->StopWaiting(); }
 
  private:

@@ -38,6 +38,7 @@ class ForwardingEngine : public Engine {
   }
   uint64_t ApproximateBytes() const override { return to_.ApproximateBytes(); }
   uint64_t UnflushedRangeDeletes() const override { return to_.UnflushedRangeDeletes(); }
+  void StartCompaction() override { to_.StartCompaction(); }
   void StopWaiting() override { to_.StopWaiting(); }
 
  private:
