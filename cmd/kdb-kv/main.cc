@@ -10,7 +10,6 @@
 #include "cmd/process/process.h"
 #include "cmd/process/storage/fit_to_disk.h"
 #include "cmd/process/storage/storage_server.h"
-#include "pkg/rocks/checkpoint_checksums.h"
 #include "pkg/server/kv_server.h"
 
 namespace kdb {
@@ -43,7 +42,6 @@ int main(int argc, char** argv) {
   kdb::server::KvOptions options;
   options.listen.address = "127.0.0.1:8088";
   options.admin_listen = "127.0.0.1:9088";
-  options.file_checksums = kdb::rocks::ReadCheckpointChecksums;
   kdb::rocks::Options rocks;
   const absl::StatusOr<kdb::process::Memory> memory = kdb::process::ProcessMemory();
   if (!memory.ok()) return kdb::process::Fail("kdb-kv", memory.status());

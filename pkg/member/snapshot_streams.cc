@@ -32,26 +32,31 @@ SnapshotStreams::SnapshotStreams(SnapshotOptions options, const SnapshotEnvironm
 SnapshotStreams::~SnapshotStreams() { Close(); }
 
 snapshot::SourceOptions SnapshotStreams::ForSource() const {
+  const auto checksums = [this](const std::string& dir) {
+    return snapshot::ChecksumsOfCopy(env_.engine, dir);
+  };
+  const auto verify = [this](const std::string& dir, const snapshot::Manifest& manifest) {
+    return snapshot::VerifyCopy(env_.engine, dir, manifest.meta());
+  };
   return {.checkpoints = {.dir = options_.paths.copies(),
                           .cluster_id = self_.cluster_id,
-                          .gid = self_.gid},
+                          .gid = self_.gid,
+                          .sender = self_.uuid,
+                          .checksums = checksums},
           .bytes_per_second = options_.bytes_per_second,
-          .verify = Verify(),
+          .verify = verify,
           .on_fatal = env_.on_fatal};
 }
 
-snapshot::Verify SnapshotStreams::Verify() const {
-  return [this](const std::string& dir, const snapshot::Manifest& manifest) {
-    return snapshot::VerifyCopy(env_.engine, dir, manifest.meta());
-  };
-}
-
 snapshot::FetcherOptions SnapshotStreams::ForFetcher() const {
+  const auto verify = [this](const std::string& dir, const snapshot::Manifest& manifest) {
+    return snapshot::VerifyStagedCopy(env_.engine, dir, manifest);
+  };
   return {.receiver = {.paths = options_.paths,
                        .cluster_id = self_.cluster_id,
                        .gid = self_.gid,
                        .part_bytes = options_.part_bytes,
-                       .verify = Verify()}};
+                       .verify = verify}};
 }
 
 void SnapshotStreams::Open(const GroupView& group) {

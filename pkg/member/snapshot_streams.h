@@ -61,7 +61,6 @@ class SnapshotStreams {
   void OnDisk(raftnode::DiskLevel level);
 
  private:
-  snapshot::Verify Verify() const;
   snapshot::SourceOptions ForSource() const;
   snapshot::FetcherOptions ForFetcher() const;
   std::unique_ptr<snapshot::Link> Connect(const GroupView& group,

@@ -1,5 +1,3 @@
-#include "pkg/rocks/checkpoint_checksums.h"
-
 #include <gtest/gtest.h>
 
 #include <map>
@@ -32,8 +30,7 @@ TEST(CheckpointChecksumsTest, HasOneForEachTableAndBlobFile) {
     expected[name] = ExtendCrc32c(0, ReadFile(*fs, dir / ("copy/" + name)).value());
   }
   EXPECT_GE(expected.size(), 2);
-  EXPECT_EQ(ReadCheckpointChecksums(dir / "copy").value(), expected);
-  EXPECT_FALSE(ReadCheckpointChecksums(dir / "missing").ok());
+  EXPECT_EQ(engine->OpenCopy(dir / "copy").value()->Checksums().value(), expected);
 }
 
 }  // namespace

@@ -19,6 +19,7 @@
 #include "pkg/rocks/blob_garbage.h"
 #include "pkg/rocks/engine_metrics.h"
 #include "pkg/rocks/env_adapter.h"
+#include "pkg/rocks/file_checksum.h"
 #include "pkg/rocks/flush_tracker.h"
 #include "pkg/rocks/flusher.h"
 #include "pkg/rocks/level0.h"
@@ -109,6 +110,18 @@ class RocksCopy final : public storage::Copy {
     KDB_RETURN_IF_ERROR(FromRocks(VerifyFile(unread_.back())));
     unread_.pop_back();
     return unread_.empty();
+  }
+  absl::StatusOr<storage::FileChecksums> Checksums() const override {
+    std::vector<rocksdb::LiveFileStorageInfo> files;
+    KDB_RETURN_IF_ERROR(
+        FromRocks(db_->GetLiveFilesStorageInfo({.include_checksum_info = true}, &files)));
+    storage::FileChecksums checksums;
+    for (const rocksdb::LiveFileStorageInfo& file : files) {
+      if (file.file_checksum_func_name != FileChecksum().Name()) continue;
+      uint32_t& crc = checksums[file.relative_filename];
+      for (const char byte : file.file_checksum) crc = crc << 8 | static_cast<uint8_t>(byte);
+    }
+    return checksums;
   }
 
  private:

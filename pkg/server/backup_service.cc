@@ -101,23 +101,23 @@ BackupService::Reactor* BackupService::OpenCheckpoint(
   return WithMember(context, request->to(), reply, [&](member::GroupMember&, auto answer) {
     raftpb::SnapshotRequest question;
     question.mutable_open()->set_min_index(request->min_index());
-    auto describe = [this, answer = std::move(answer)](
-                        const absl::StatusOr<raftpb::SnapshotReply>& opened) mutable {
-      answer(Describe(opened));
-    };
+    auto describe =
+        [answer = std::move(answer)](const absl::StatusOr<raftpb::SnapshotReply>& opened) mutable {
+          answer(Describe(opened));
+        };
     snapshots_.Ask(std::move(question), std::move(describe)).IgnoreError();
   });
 }
 
 absl::StatusOr<backuppb::OpenCheckpointReply> BackupService::Describe(
-    const absl::StatusOr<raftpb::SnapshotReply>& opened) const {
+    const absl::StatusOr<raftpb::SnapshotReply>& opened) {
   KDB_RETURN_IF_ERROR(opened.status());
   backuppb::OpenCheckpointReply reply;
   *reply.mutable_manifest() = opened->manifest();
-  if (checksums_ == nullptr) return reply;
-  const std::string copies = datadir::Paths{directory_.path()}.copies();
-  KDB_ASSIGN_OR_RETURN(const auto checksums, checksums_(copies + "/" + opened->manifest().id()));
-  for (const auto& [name, crc] : checksums) (*reply.mutable_checksums())[name] = crc;
+  for (raftpb::SnapshotFile& file : *reply.mutable_manifest()->mutable_files()) {
+    if (file.has_crc32c()) (*reply.mutable_checksums())[file.name()] = file.crc32c();
+    file.clear_crc32c();
+  }
   return reply;
 }
 

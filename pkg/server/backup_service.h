@@ -1,9 +1,6 @@
 // The gRPC service by which kdb-backup reads a kv server (proto/backup.proto).
 #pragma once
 
-#include <cstdint>
-#include <functional>
-#include <map>
 #include <memory>
 #include <string>
 
@@ -15,21 +12,13 @@
 
 namespace kdb::server {
 
-// Returns the CRC-32C of those files of a checkpoint that never change, by name. May block.
-using FileChecksums =
-    std::function<absl::StatusOr<std::map<std::string, uint32_t>>(const std::string& dir)>;
-
 // Thread-safe. Calls complete in callbacks.
 class BackupService final : public backuppb::Source::CallbackService {
  public:
   // The references outlive the service.
   BackupService(member::MemberHost<member::GroupMember>& host, member::SnapshotService& snapshots,
-                FileSystem& fs, const datadir::DataDirectory& directory, FileChecksums checksums)
-      : host_(host),
-        snapshots_(snapshots),
-        fs_(fs),
-        directory_(directory),
-        checksums_(std::move(checksums)) {}
+                FileSystem& fs, const datadir::DataDirectory& directory)
+      : host_(host), snapshots_(snapshots), fs_(fs), directory_(directory) {}
 
   using Reactor = grpc::ServerUnaryReactor;
   using Context = grpc::CallbackServerContext;
@@ -55,14 +44,13 @@ class BackupService final : public backuppb::Source::CallbackService {
   Reactor* WithDirectory(Context* context, const backuppb::Addressee& to, Reply* reply, Read read);
   absl::StatusOr<backuppb::OpenCheckpointReply> ListFiles();
   absl::StatusOr<backuppb::ReadCheckpointReply> ReadFile(const raftpb::SnapshotPart& part) const;
-  absl::StatusOr<backuppb::OpenCheckpointReply> Describe(
-      const absl::StatusOr<raftpb::SnapshotReply>& opened) const;
+  static absl::StatusOr<backuppb::OpenCheckpointReply> Describe(
+      const absl::StatusOr<raftpb::SnapshotReply>& opened);
 
   member::MemberHost<member::GroupMember>& host_;
   member::SnapshotService& snapshots_;
   FileSystem& fs_;
   const datadir::DataDirectory& directory_;
-  const FileChecksums checksums_;
   raftpb::SnapshotManifest listing_;  // the newest; used by tasks of `file_reads_`
   const std::unique_ptr<Executor> file_reads_ = NewThreadExecutor("rescue-files");
 };

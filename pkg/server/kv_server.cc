@@ -73,7 +73,7 @@ KvServer::KvServer(const KvOptions& options, const member::Environment& env,
                ClusterOf(directory().identity())),
       admin_service_(directory(), host(), catalog_, options.version, env.logger,
                      options.listen.tls),
-      backup_service_(host(), snapshots(), env.fs, directory(), options.file_checksums),
+      backup_service_(host(), snapshots(), env.fs, directory()),
       commands_(loop(), env.clock, options.max_in_flight_bytes, env.metrics),
       pubsub_(loop(), env.metrics),
       meta_(std::make_unique<rpc::MetaClient>(

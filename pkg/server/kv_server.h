@@ -36,7 +36,6 @@ struct KvOptions : member::ServerOptions {
   size_t max_in_flight_bytes = 256 << 20;  // of large requests, and again of large replies
   kv::ShardOptions shard;
   MoverOptions mover;
-  FileChecksums file_checksums;  // without them, every backup fetches all files
 };
 
 // Thread-safe.

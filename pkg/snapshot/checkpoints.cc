@@ -11,13 +11,15 @@
 namespace kdb::snapshot {
 namespace {
 
-absl::Status ListFiles(FileSystem& fs, const std::string& dir, Manifest* manifest) {
+absl::Status ListFiles(FileSystem& fs, const std::string& dir,
+                       const storage::FileChecksums& checksums, Manifest* manifest) {
   KDB_ASSIGN_OR_RETURN(std::vector<std::string> names, fs.List(dir));
   for (const std::string& name : names) {
     KDB_ASSIGN_OR_RETURN(uint64_t bytes, fs.FileSize(fmt::format("{}/{}", dir, name)));
     raftpb::SnapshotFile& file = *manifest->add_files();
     file.set_name(name);
     file.set_bytes(bytes);
+    if (const auto it = checksums.find(name); it != checksums.end()) file.set_crc32c(it->second);
   }
   return absl::OkStatus();
 }
@@ -68,6 +70,7 @@ absl::StatusOr<Checkpoints::Copy*> Checkpoints::MakeOne(uint64_t min_index) {
   manifest.set_id(fmt::format("{:016x}", random_.Next()));
   manifest.set_cluster_id(options_.cluster_id);
   manifest.set_gid(options_.gid);
+  manifest.set_sender(options_.sender);
   auto make = [&]() -> absl::Status {
     KDB_ASSIGN_OR_RETURN(*manifest.mutable_meta(), make_(DirOf(manifest.id())));
     if (manifest.meta().index() < min_index) {
@@ -75,7 +78,11 @@ absl::StatusOr<Checkpoints::Copy*> Checkpoints::MakeOne(uint64_t min_index) {
           "this member has applied entry {}, but a snapshot of entry {} or later is needed",
           manifest.meta().index(), min_index));
     }
-    KDB_RETURN_IF_ERROR(ListFiles(fs_, DirOf(manifest.id()), &manifest));
+    storage::FileChecksums checksums;
+    if (options_.checksums != nullptr) {
+      KDB_ASSIGN_OR_RETURN(checksums, options_.checksums(DirOf(manifest.id())));
+    }
+    KDB_RETURN_IF_ERROR(ListFiles(fs_, DirOf(manifest.id()), checksums, &manifest));
     return Check(manifest);
   };
   if (absl::Status made = make(); !made.ok()) {

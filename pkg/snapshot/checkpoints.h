@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -15,6 +16,7 @@
 #include "pkg/base/random.h"
 #include "pkg/env/file_system.h"
 #include "pkg/snapshot/manifest.h"
+#include "pkg/storage/engine.h"
 
 namespace kdb::snapshot {
 
@@ -23,6 +25,9 @@ struct CheckpointOptions {
   std::string cluster_id;  // named in manifests
   uint64_t gid = 0;
   std::chrono::seconds keep{60};  // since the last call that used a copy
+  std::string sender = {};        // this member's uuid
+  // Returns the checksums of the copy in a directory. Null: manifests have none.
+  std::function<absl::StatusOr<storage::FileChecksums>(const std::string& dir)> checksums = {};
 };
 
 // Of one thread. Methods do I/O and block, Acquire for as long as making a copy takes.

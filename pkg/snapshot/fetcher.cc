@@ -45,6 +45,9 @@ Fetcher::Fetcher(FileSystem& fs, const Clock& clock, Executor& executor, Fetcher
       failures_(
           metrics.AddCounter("kdb_snapshot_fetch_failures_total",
                              "Attempts to fetch a snapshot that failed before it was complete")),
+      tried_(metrics.AddGauge(
+          "kdb_snapshot_attempts",
+          "Snapshots that this member has tried since it needs one; 0: it needs none")),
       receiver_(fs, options_.receiver),
       backoff_(options_.min_backoff),
       damaged_backoff_(options_.min_backoff),
@@ -57,6 +60,7 @@ Fetcher::Fetcher(FileSystem& fs, const Clock& clock, Executor& executor, Fetcher
 Fetcher::~Fetcher() {
   executor_.Close();
   attempt_ = nullptr;
+  tried_.Set(0);
 }
 
 void Fetcher::Want(std::optional<uint64_t> min_index) {
@@ -74,14 +78,16 @@ void Fetcher::Want(std::optional<uint64_t> min_index) {
   });
 }
 
-// Its installation would be for nothing: the next thing to be needed is another snapshot.
+// Its installation would be for nothing: the next thing to be needed is another snapshot. That one
+// keeps the unchanged files, and a pause would only let more files change.
 void Fetcher::CheckIndex() {
   const uint64_t index = receiver_.index();
   if (attempt_ == nullptr || index == 0 || index >= *wanted_) return;
-  GiveUp(absl::FailedPreconditionError(
-      fmt::format("the leader's log no longer continues from this snapshot of index {}: one of "
-                  "index {} or higher is needed (see log-hold)",
-                  index, *wanted_)));
+  GiveUpFor(options_.min_backoff,
+            absl::FailedPreconditionError(fmt::format(
+                "the leader's log no longer continues from this snapshot of index {}: one of "
+                "index {} or higher is needed (see log-hold)",
+                index, *wanted_)));
 }
 
 void Fetcher::Begin() {
@@ -102,12 +108,17 @@ void Fetcher::Ask(const Receiver::Requests& requests) {
 
 void Fetcher::OnReply(uint64_t attempt, const raftpb::SnapshotReply& reply) {
   if (!IsPresent(attempt)) return;
-  heard_ = clock_.Monotonic();
-  if (absl::Status taken = Take(reply); !taken.ok()) return GiveUp(taken);
+  const absl::Status taken = Take(reply);
+  heard_ = clock_.Monotonic();  // the time of this member's disk is not the sender's silence
+  if (absl::IsDataLoss(taken) && receiver_.damaged()) return GiveUpDamaged(taken);
+  if (!taken.ok()) return GiveUp(taken);
   if (receiver_.whole()) Verify();
 }
 
 absl::Status Fetcher::Take(const raftpb::SnapshotReply& reply) {
+  if (reply.has_manifest() && reply.manifest().id() != tried_id_) {
+    SetTried(snapshots_tried_ + 1, reply.manifest().id());
+  }
   KDB_ASSIGN_OR_RETURN(Receiver::Requests requests, receiver_.OnReply(reply));
   if (reply.has_manifest()) {
     logger_->info("fetching snapshot {} of index {}: {} bytes, {} already present",
@@ -137,11 +148,7 @@ void Fetcher::VerifyNext() {
   executor_.Post([this, attempt = attempts_] {
     if (!IsPresent(attempt)) return;
     const absl::Status verified = receiver_.VerifyOrCommit();
-    if (absl::IsDataLoss(verified)) {
-      const auto longer = std::clamp(2 * damaged_backoff_, options_.min_damaged_backoff,
-                                     options_.max_damaged_backoff);
-      return GiveUpFor(std::exchange(damaged_backoff_, longer), verified);
-    }
+    if (absl::IsDataLoss(verified)) return GiveUpDamaged(verified);
     if (!verified.ok()) return GiveUp(verified);
     receiver_.done() ? Fetched() : VerifyNext();
   });
@@ -151,6 +158,13 @@ void Fetcher::GiveUp(const absl::Status& why) {
   const auto longer = std::min(2 * backoff_, options_.max_backoff);
   const auto time = std::exchange(backoff_, longer);
   GiveUpFor(absl::IsResourceExhausted(why) ? options_.disk_full_backoff : time, why);
+}
+
+void Fetcher::GiveUpDamaged(const absl::Status& why) {
+  tried_id_.clear();
+  const auto longer =
+      std::clamp(2 * damaged_backoff_, options_.min_damaged_backoff, options_.max_damaged_backoff);
+  GiveUpFor(std::exchange(damaged_backoff_, longer), why);
 }
 
 void Fetcher::GiveUpFor(std::chrono::milliseconds time, const absl::Status& why) {
@@ -171,7 +185,14 @@ void Fetcher::WatchSilence() {
   });
 }
 
+void Fetcher::SetTried(int snapshots, const std::string& last_id) {
+  snapshots_tried_ = snapshots;
+  tried_id_ = last_id;
+  tried_.Set(snapshots);
+}
+
 void Fetcher::Drop() {
+  SetTried(0, "");
   attempt_ = nullptr;
   damaged_backoff_ = options_.min_backoff;
   if (absl::Status s = receiver_.Drop(); !s.ok()) {
@@ -181,6 +202,7 @@ void Fetcher::Drop() {
 }
 
 void Fetcher::Fetched() {
+  SetTried(0, "");
   attempt_ = nullptr;
   wanted_.reset();
   done_ = true;

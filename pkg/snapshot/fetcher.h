@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string>
 
 #include "pkg/base/clock.h"
 #include "pkg/base/gated_executor.h"
@@ -63,8 +64,10 @@ class Fetcher {
   void Verify();
   void VerifyNext();
   void GiveUp(const absl::Status& why);
+  void GiveUpDamaged(const absl::Status& why);
   void GiveUpFor(std::chrono::milliseconds time, const absl::Status& why);
   void WatchSilence();
+  void SetTried(int snapshots, const std::string& last_id);
   void Drop();
   void Fetched();
 
@@ -75,11 +78,14 @@ class Fetcher {
   const obs::Logger logger_;
   obs::Counter& fetched_;
   obs::Counter& failures_;
+  obs::Gauge& tried_;
 
   // The executor's.
   std::optional<uint64_t> wanted_;
   bool done_ = false;
   Receiver receiver_;
+  int snapshots_tried_ = 0;  // since one is wanted
+  std::string tried_id_;     // the last of them, unless it was damaged
   uint64_t attempts_ = 0;
   std::unique_ptr<Attempt> attempt_;  // the last one, if it is under way; to verify, also
   Clock::Duration began_{0};

@@ -58,13 +58,23 @@ absl::StatusOr<Receiver::Requests> Receiver::Begin(const Manifest& manifest) {
   const bool goes_on = staging_ != nullptr &&
                        staging_->manifest().SerializeAsString() == manifest.SerializeAsString();
   found_whole_ = told || (goes_on && found_whole_);
-  if (!goes_on) {
-    staging_ = nullptr;  // its files go
-    KDB_ASSIGN_OR_RETURN(staging_, Staging::Open(fs_, options_.paths, manifest));
-  }
+  if (!goes_on) KDB_RETURN_IF_ERROR(Stage(manifest));
   KDB_RETURN_IF_ERROR(CheckRoom());
   asked_ = staging_->next().value_or(Staging::Position{.file = manifest.files_size(), .offset = 0});
   return Ask();
+}
+
+absl::Status Receiver::Stage(const Manifest& manifest) {
+  // Kept files must not occupy the room that the member needs to vote.
+  KDB_ASSIGN_OR_RETURN(const FileSystem::Space space, fs_.DiskSpace(options_.paths.dir));
+  if (space.available_bytes < options_.reserve_bytes) KDB_RETURN_IF_ERROR(Drop());
+  if (staging_ == nullptr) {
+    KDB_ASSIGN_OR_RETURN(staging_, Staging::Open(fs_, options_.paths, manifest));
+    return absl::OkStatus();
+  }
+  absl::Status turned = staging_->Retarget(manifest);
+  if (!turned.ok()) staging_ = nullptr;
+  return turned;
 }
 
 absl::Status Receiver::CheckRoom() const {
@@ -96,6 +106,10 @@ absl::StatusOr<Receiver::Requests> Receiver::Take(const raftpb::SnapshotData& da
     staging_ = nullptr;  // the file under way is not to be trusted
     return s;
   }
+  if (staging_->IsWhole(next.file)) {
+    KDB_RETURN_IF_ERROR(VerifyFile(next.file));
+    if (staging_->next()) KDB_RETURN_IF_ERROR(CheckRoom());
+  }
   return Ask();
 }
 
@@ -110,7 +124,7 @@ Receiver::Requests Receiver::Ask() {
   Requests requests;
   while (waiting_ < options_.window && asked_.file < manifest.files_size()) {
     const uint32_t bytes = PartBytes(asked_);
-    if (bytes == 0) {
+    if (bytes == 0 || staging_->IsWhole(asked_.file)) {
       asked_ = {.file = asked_.file + 1, .offset = 0};
       continue;
     }
@@ -131,6 +145,7 @@ absl::Status Receiver::VerifyOrCommit() {
     done_ = true;
     return absl::OkStatus();
   }
+  if (const std::optional<int> file = staging_->unverified()) return VerifyFile(*file);
   if (verification_ == nullptr) {
     verification_ = options_.verify(options_.paths.incoming(), staging_->manifest());
   }
@@ -141,15 +156,27 @@ absl::Status Receiver::VerifyOrCommit() {
   return last.ok() ? absl::OkStatus() : Refuse(last.status());
 }
 
+// A damaged file is fetched again, and the others stay.
+absl::Status Receiver::VerifyFile(int file) {
+  absl::Status verified = staging_->VerifyFile(file);
+  if (verified.ok()) return verified;
+  return absl::IsDataLoss(verified) ? Blame(verified) : Refuse(verified);
+}
+
 absl::Status Receiver::Refuse(const absl::Status& wrong) {
   if (absl::IsUnavailable(wrong)) return wrong;
-  if (absl::IsDataLoss(wrong)) damaged_id_ = staging_->manifest().id();
+  absl::Status why = absl::IsDataLoss(wrong) ? Blame(wrong) : wrong;
   KDB_RETURN_IF_ERROR(Drop());
-  if (!absl::IsDataLoss(wrong) || !found_whole_) return wrong;
+  return why;
+}
+
+absl::Status Receiver::Blame(const absl::Status& damage) {
+  damaged_id_ = staging_->manifest().id();
+  if (!found_whole_) return damage;
   return absl::DataLossError(
       fmt::format("{}. The sender's copy is intact, so this member's own disk or memory is faulty: "
                   "repair this machine, or on another one {}",
-                  std::string(wrong.message()), kReplaceMember));
+                  std::string(damage.message()), kReplaceMember));
 }
 
 absl::Status Receiver::Drop() {

@@ -20,7 +20,9 @@ struct ReceiverOptions {
   uint32_t part_bytes = 256 << 10;
   int window = 8;                     // parts asked for and not answered
   uint64_t reserve_bytes = 64 << 20;  // of the disk, left to the member's log and state
-  Verify verify;  // UNAVAILABLE: is to begin again; another error throws the files away
+  // Runs when all files match their checksums. UNAVAILABLE: is to begin again; another error throws
+  // the files away.
+  Verify verify;
 };
 
 // Of one thread; blocks for disk I/O.
@@ -36,7 +38,7 @@ class Receiver {
   absl::StatusOr<Requests> Open(uint64_t min_index);
   // What to ask next; nothing once whole(). An error ends the connection, and Open follows:
   // INVALID_ARGUMENT (not what was asked for), RESOURCE_EXHAUSTED (the disk is full, or would be),
-  // or the disk's.
+  // DATA_LOSS (a file arrived damaged), or the disk's.
   absl::StatusOr<Requests> OnReply(const raftpb::SnapshotReply& reply);
   // All files are here. VerifyOrCommit follows until done(), and needs no connection.
   bool whole() const { return !opened_ && staging_ != nullptr && !staging_->next(); }
@@ -45,6 +47,8 @@ class Receiver {
   absl::Status VerifyOrCommit();
   // What was fetched and not recorded is not wanted any more.
   absl::Status Drop();
+  // Files were damaged, and their sender does not know yet.
+  bool damaged() const { return !damaged_id_.empty(); }
   // Recorded to be installed.
   bool done() const { return done_; }
 
@@ -59,11 +63,14 @@ class Receiver {
  private:
   absl::Status Resume();
   absl::StatusOr<Requests> Begin(const Manifest& manifest);
+  absl::Status Stage(const Manifest& manifest);
   absl::Status CheckRoom() const;
   absl::StatusOr<Requests> Take(const raftpb::SnapshotData& data);
   uint32_t PartBytes(const Staging::Position& at) const;
   Requests Ask();
+  absl::Status VerifyFile(int file);
   absl::Status Refuse(const absl::Status& wrong);
+  absl::Status Blame(const absl::Status& damage);
 
   FileSystem& fs_;
   const ReceiverOptions options_;

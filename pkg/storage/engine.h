@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -89,12 +90,18 @@ class WriteBatch {
 // A consistent view; lives at most as long as its engine. Thread-safe.
 using Snapshot = Reader;
 
+// The CRC-32C of files, by name.
+using FileChecksums = std::map<std::string, uint32_t>;
+
 // A directory that Checkpoint made, opened for reading alone.
 class Copy : public Reader {
  public:
   // Reads the next of its files. True: that was the last, and all are what was written. DATA_LOSS:
   // this one is not.
   virtual absl::StatusOr<bool> VerifyNext() = 0;
+  // Returns the checksums that VerifyNext compares, without reading the files. These files never
+  // change.
+  virtual absl::StatusOr<FileChecksums> Checksums() const { return FileChecksums(); }
 };
 
 // Thread-safe; Write from one thread at a time. Errors: DATA_LOSS (I/O, corruption),
