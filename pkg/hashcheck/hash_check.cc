@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <set>
 #include <utility>
 
@@ -20,6 +21,8 @@ HashCheck::HashCheck(const HashCheckOptions& options, Executor& executor, const 
       links_(std::move(links)),
       agreed_(metrics.AddCounter("kdb_hash_checks_total",
                                  "Hash checks in which this replica agreed with a quorum")),
+      cycles_(metrics.AddCounter("kdb_hash_cycles_total",
+                                 "Hash checks in which this replica reached the end of its state")),
       undecided_(metrics.AddCounter("kdb_hash_checks_undecided_total",
                                     "On the leader: hash checks in which no quorum agreed")),
       checked_index_(metrics.AddGauge(
@@ -39,14 +42,22 @@ void HashCheck::OnReportPoint(raft::Index index, std::unique_ptr<storage::Snapsh
 }
 
 void HashCheck::OnHashPoint(raft::Index index, std::unique_ptr<storage::Snapshot> snapshot) {
-  auto scan = std::make_shared<Scan>(Scan{index, std::move(snapshot), {}});
+  auto scan = std::make_shared<Scan>(Scan{index, std::move(snapshot), clock_.Monotonic()});
   std::shared_ptr<Scan> older;
   {
     MutexLock lock(mu_);
+    next_start_.reset();
     if (!room_) return;
     older = std::exchange(scan_, scan);
   }
-  role_.Post([this, scan] { Step(scan); });
+  role_.Post([this, scan] { Begin(scan); });
+}
+
+void HashCheck::Begin(const std::shared_ptr<Scan>& scan) {
+  const absl::StatusOr<HashRange> range = ReadHashRange(*scan->snapshot);
+  if (!range.ok()) return GiveUp(*scan, range.status());
+  scan->hasher = StateHasher(*range);
+  Step(scan);
 }
 
 void HashCheck::SetRoom(bool room) {
@@ -69,8 +80,7 @@ void HashCheck::Step(const std::shared_ptr<Scan>& scan) {
     if (scan_ != scan) return;
   }
   absl::StatusOr<size_t> bytes = scan->hasher.Step(*scan->snapshot, kStepBytes);
-  if (absl::IsUnavailable(bytes.status())) return GiveUp(*scan, bytes.status());
-  if (!bytes.ok()) return links_.on_damage(WithContext("hashing the state", bytes.status()));
+  if (!bytes.ok()) return GiveUp(*scan, bytes.status());
   if (scan->hasher.done()) return Finish(*scan);
   role_.PostAfter(Pause(*bytes, options_.bytes_per_second), [this, scan] { Step(scan); });
 }
@@ -80,16 +90,22 @@ void HashCheck::Finish(const Scan& scan) {
   absl::Status judged;
   {
     MutexLock lock(mu_);
-    if (scan_.get() == &scan) scan_.reset();
+    if (scan_.get() == &scan) {
+      scan_.reset();
+      next_start_ = scan.hasher.next_start();
+    }
+    if (scan.hasher.next_start().empty()) cycles_.Increment();
     last_end_ = clock_.Monotonic();
+    scan_time_ = last_end_ - scan.began;
     own_ = own;
     judged = CompareLocked();
   }
   if (!judged.ok()) links_.on_damage(judged);
 }
 
-// The process is out of descriptors or memory: the disk is whole, and the next check may go well.
 void HashCheck::GiveUp(const Scan& scan, const absl::Status& why) {
+  if (!absl::IsUnavailable(why)) return links_.on_damage(WithContext("hashing the state", why));
+  // The process is out of descriptors or memory: the disk is whole, and the next check may go well.
   {
     MutexLock lock(mu_);
     if (scan_.get() == &scan) scan_.reset();
@@ -146,11 +162,8 @@ void HashCheck::Lead(const raft::RaftStatus& status) {
     MutexLock lock(mu_);
     if (proposing_) return;
     verdict = JudgeLocked(status);
-    // What the others have comes a look later, or two: the check that is open gets as long.
     const bool open = own_.index > judged_;
-    const Clock::Duration pause =
-        open ? std::max<Clock::Duration>(options_.every, 3 * kLookEvery) : options_.every;
-    const bool due = room_ && scan_ == nullptr && clock_.Monotonic() - last_end_ >= pause;
+    const bool due = room_ && scan_ == nullptr && clock_.Monotonic() - last_end_ >= PauseLocked();
     if (!verdict && !due) return;
     if (!verdict && open && DifferLocked()) GiveUpLocked();  // the next check takes its place
     proposing_ = true;
@@ -160,6 +173,21 @@ void HashCheck::Lead(const raft::RaftStatus& status) {
     proposing_ = false;
   };
   links_.propose(verdict, done);
+}
+
+Clock::Duration HashCheck::PauseLocked() const {
+  const bool in_cycle = next_start_ && !next_start_->empty();
+  const Clock::Duration rest =
+      in_cycle ? kRestFactor * scan_time_ : Clock::Duration(options_.every);
+  if (own_.index <= judged_) return rest;
+  // The check is open. The others may be slower, and their hashes come a look or two later.
+  return std::max<Clock::Duration>({rest, options_.every, 3 * kLookEvery});
+}
+
+absl::StatusOr<HashRange> HashCheck::NextRange(const storage::Reader& state) {
+  KDB_ASSIGN_OR_RETURN(const HashRange newest, ReadHashRange(state));
+  MutexLock lock(mu_);
+  return HashRange{.start = next_start_.value_or(newest.start), .bytes = options_.range_bytes};
 }
 
 // Of the newest point that this leader has hashed itself.

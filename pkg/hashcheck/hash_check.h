@@ -2,7 +2,7 @@
 // leader compares, and the log says what a majority has. A replica that has something else is
 // damaged in a way that no checksum shows: it must not serve any more.
 //
-//   leader    logs a check, an entry that changes nothing
+//   leader    logs a check, an entry that changes no data
 //   replicas  apply it, hash a snapshot of that moment in small steps, and send (index, digest)
 //             along with their answers
 //   leader    logs a verdict (index, digest) when voters that make a quorum agree
@@ -11,8 +11,11 @@
 // The leader is judged like all others. Without a quorum that agrees nobody is: which is right is
 // not known.
 //
-// A snapshot keeps on the disk what is overwritten and deleted meanwhile, for hours where the state
-// is large: a replica whose disk fills up hashes nothing, and no verdict is about it.
+// A check covers the range that the state names (hash_range.h). The checks of a cycle cover the
+// whole state, and the leader rests between them.
+//
+// A snapshot keeps on the disk what is overwritten and deleted meanwhile: a replica whose disk
+// fills up hashes nothing, and no verdict is about it.
 #pragma once
 
 #include <chrono>
@@ -21,6 +24,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <string>
 
 #include "pkg/base/clock.h"
 #include "pkg/base/gated_executor.h"
@@ -36,10 +40,10 @@
 namespace kdb::hashcheck {
 
 struct HashCheckOptions {
-  // From the end of the leader's own scan to the next check: the others get as much longer. 0:
-  // none.
+  // From the end of a cycle to the next one. 0: no checks.
   std::chrono::milliseconds every{3'600'000};
   uint64_t bytes_per_second = 16 << 20;  // hashed; 0: no limit
+  uint64_t range_bytes = 256 << 20;
 };
 
 // Thread-safe.
@@ -47,6 +51,8 @@ class HashCheck final : public HashListener {
  public:
   // So often, tell the newest hash to the leader, and call Lead on one.
   static constexpr std::chrono::seconds kLookEvery{1};
+  // Within a cycle, the leader rests this many times as long as its scan took.
+  static constexpr int kRestFactor = 9;
 
   // What it needs of its replica; called from several threads, not after the destructor.
   struct Links {
@@ -83,19 +89,26 @@ class HashCheck final : public HashListener {
   void OnPeerHash(raft::NodeId peer, const raft::StateHash& hash);
   // Every now and then on a leader: begins a check, or judges the one that is open.
   void Lead(const raft::RaftStatus& status);
-  // No longer a leader: the next one begins anew.
+  // Returns the range for the next check. If this replica has not hashed the newest range of
+  // `state`, that range is repeated. Errors are those of ReadHashRange.
+  absl::StatusOr<HashRange> NextRange(const storage::Reader& state);
+  // No longer a leader: forgets the members' hashes.
   void StopLeading();
 
  private:
   struct Scan {
     raft::Index index;
     std::unique_ptr<storage::Snapshot> snapshot;
-    StateHasher hasher;
+    Clock::Duration began;
+    StateHasher hasher = {};
   };
 
+  void Begin(const std::shared_ptr<Scan>& scan);
   void Step(const std::shared_ptr<Scan>& scan);
   void Finish(const Scan& scan);
   void GiveUp(const Scan& scan, const absl::Status& why);
+  // Returns the time from the end of the last scan to the next check.
+  Clock::Duration PauseLocked() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   // OK: as the verdict says, as far as both are known. DATA_LOSS: not so.
   absl::Status CompareLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   // What is to be logged as the verdict; nullopt: not known yet.
@@ -111,6 +124,7 @@ class HashCheck final : public HashListener {
   const obs::Logger logger_;
   const Links links_;
   obs::Counter& agreed_;
+  obs::Counter& cycles_;
   obs::Counter& undecided_;
   obs::Gauge& checked_index_;
 
@@ -122,6 +136,9 @@ class HashCheck final : public HashListener {
   raft::StateHash verdict_ ABSL_GUARDED_BY(mu_);   // the newest; its point may not be hashed yet
   Clock::Duration last_end_ ABSL_GUARDED_BY(mu_);  // of a scan
   raft::Index judged_ ABSL_GUARDED_BY(mu_) = 0;    // up to this point nothing is left to judge
+  // Where the newest range ended, if this replica hashed it. Empty: the cycle is over.
+  std::optional<std::string> next_start_ ABSL_GUARDED_BY(mu_);
+  Clock::Duration scan_time_ ABSL_GUARDED_BY(mu_){0};  // of that range
   // A leader's.
   std::map<raft::NodeId, raft::StateHash> peers_ ABSL_GUARDED_BY(mu_);
   bool proposing_ ABSL_GUARDED_BY(mu_) = false;

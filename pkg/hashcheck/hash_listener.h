@@ -1,4 +1,4 @@
-// What the log says of the group's hash check; it changes nothing of the state.
+// What the log says of the group's hash check.
 #pragma once
 
 #include <memory>
@@ -12,7 +12,7 @@ namespace kdb::hashcheck {
 class HashListener {
  public:
   virtual ~HashListener() = default;
-  // The state as of entry `index`, on every replica.
+  // The state as of entry `index`, on every replica. It names the range to hash (ReadHashRange).
   virtual void OnHashPoint(raft::Index index, std::unique_ptr<storage::Snapshot> snapshot) = 0;
   // The hash that a quorum's states had at an earlier point.
   virtual void OnHashVerdict(const raft::StateHash& verdict) = 0;

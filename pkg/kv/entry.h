@@ -24,7 +24,7 @@ enum class EntryKind : uint8_t {
   kExpireKeys = 6,      // deletes keys whose time has come, a bounded number
   kOwnSlots = 7,        // body: slots, epoch, assignment: first ownership (design 5, step 0)
   kRaiseLevel = 8,      // body: the apply level from here on; a replica that does not know it halts
-  kHashCheck = 9,       // every replica hashes its state as of here; body: empty or kReportOnly
+  kHashCheck = 9,       // replicas hash their state; body: empty, kReportOnly or a HashRange
   kHashVerdict = 10,    // body: StateHash, what a quorum had at an earlier kHashCheck
   kMoveStep = 11,       // body: MoveStep (move_step.h); result: StepResult
   kStampedBatch = 12,   // body: BatchStamp, then as kBatch

@@ -16,6 +16,7 @@
 #include "pkg/exec/keyspace/database.h"
 #include "pkg/exec/keyspace/field_expiry.h"
 #include "pkg/exec/keyspace/garbage.h"
+#include "pkg/hashcheck/hash_range.h"
 #include "pkg/kv/limits/limit_rules.h"
 #include "pkg/kv/loans/lender.h"
 #include "pkg/kv/loans/run.h"
@@ -43,6 +44,15 @@ bool NeedsBudgets(const wire::Batch& batch) {
 
 bool IsLoggedLoanOp(const wire::Op& op) {
   return wire::IsLoanOp(op, wire::kLoanCommand) || wire::IsLoanOp(op, wire::kRunCommand);
+}
+
+// A check without a range covers the whole state. One that only reports leaves the cycle alone.
+void StoreHashRange(std::string_view body, storage::Overlay& overlay) {
+  if (hashcheck::DecodeHashRange(body)) {
+    overlay.Put(hashcheck::kHashRangeKey, body);
+  } else if (body != kReportOnly) {
+    overlay.Delete(hashcheck::kHashRangeKey);
+  }
 }
 
 }  // namespace
@@ -106,6 +116,7 @@ absl::StatusOr<Payload> EntryExecutor::ExecuteKind(const DecodedEntry& entry) {
     case EntryKind::kRaiseLevel:
       return RaiseLevel(entry.body);
     case EntryKind::kHashCheck:
+      if (system_.apply_level >= kHashRangeLevel) StoreHashRange(entry.body, parts_.overlay);
       return Payload();
     case EntryKind::kHashVerdict:
       if (DecodeStateHash(entry.body).ok()) return Payload();

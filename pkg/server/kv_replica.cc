@@ -200,9 +200,16 @@ void KvReplica::Look() { log_time_.Look(); }
 
 void KvReplica::ProposeHash(const std::optional<raft::StateHash>& verdict,
                             std::function<void(bool)> done) {
+  std::string body = verdict ? kv::EncodeStateHash(*verdict) : "";
+  if (!verdict && apply_level() >= kHashRangeLevel) {
+    const absl::StatusOr<hashcheck::HashRange> range =
+        hash_check_.NextRange(*env_.engine.NewSnapshot());
+    if (absl::IsDataLoss(range.status())) OnFatal(range.status());
+    if (!range.ok()) return done(false);
+    body = hashcheck::EncodeHashRange(*range);
+  }
   proposer_.Propose(
-      verdict ? kv::EntryKind::kHashVerdict : kv::EntryKind::kHashCheck,
-      verdict ? kv::EncodeStateHash(*verdict) : "",
+      verdict ? kv::EntryKind::kHashVerdict : kv::EntryKind::kHashCheck, body,
       [done = std::move(done)](const absl::StatusOr<Payload>& result) { done(result.ok()); });
 }
 

@@ -156,9 +156,12 @@ void LogApplier::Differ(const std::string& how) {
 
 void LogApplier::OnHashPoint(raft::Index index, std::unique_ptr<storage::Snapshot> snapshot) {
   if (!compare_hashes_ && !IsBelowDigestLevel()) return;
-  const absl::StatusOr<uint64_t> digest = hashcheck::StateDigest(*snapshot);
-  hash_error_.Update(digest.status());
-  hash_ = {.index = index, .digest = digest.value_or(0)};
+  const absl::StatusOr<hashcheck::HashRange> range = hashcheck::ReadHashRange(*snapshot);
+  if (!range.ok()) return hash_error_.Update(range.status());
+  hashcheck::StateHasher hasher(*range);
+  hash_error_.Update(hasher.Step(*snapshot, SIZE_MAX).status());
+  hash_ = {.index = index, .digest = hasher.digest()};
+  hashed_all_ = range->start.empty() && hasher.next_start().empty();
 }
 
 void LogApplier::OnHashVerdict(const raft::StateHash& verdict) {
@@ -167,7 +170,7 @@ void LogApplier::OnHashVerdict(const raft::StateHash& verdict) {
   if (verdict.digest != hash_.digest)
     Differ(fmt::format("its state at entry {} has a different hash than the replicas had",
                        hash_.index));
-  if (difference_.ok()) checked_index_ = std::max(checked_index_, verdict.index);
+  if (difference_.ok() && hashed_all_) checked_index_ = std::max(checked_index_, verdict.index);
 }
 
 }  // namespace kdb::backup

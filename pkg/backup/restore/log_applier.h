@@ -44,7 +44,8 @@ class LogApplier final : private hashcheck::HashListener {
   const absl::Status& difference() const { return difference_; }
   // Where it showed; UINT64_MAX if there is none.
   uint64_t difference_index() const { return difference_index_; }
-  // The last index before any difference at which a hash or a mark's rev and digest were right.
+  // The last index before any difference at which a hash of the whole state or a mark's rev and
+  // digest were right.
   uint64_t checked_index() const { return checked_index_; }
   // Whether an entry below kDigestLevel may have changed keys since then.
   bool has_unchecked_changes() const { return old_change_index_ > checked_index_; }
@@ -65,7 +66,8 @@ class LogApplier final : private hashcheck::HashListener {
   std::unique_ptr<kv::ShardState> state_;
   // The hash covers the members. Null for a log from its start, which does not name the founders.
   std::shared_ptr<const raftnode::Membership> members_;
-  raft::StateHash hash_;  // at the newest check
+  raft::StateHash hash_;     // at the newest check
+  bool hashed_all_ = false;  // that check covered the whole state
   bool compare_hashes_ = false;
   bool goes_on_ = false;
   uint64_t term_ = 0;
