@@ -21,7 +21,7 @@ void AddKvSettings(config::Settings& s, server::KvOptions* kv, rocks::Options* r
              64ull << 30);
   s.AddBytes("log-hold", &raft.log_hold_bytes,
              "Log retention: the most log kept for a lagging member or a backup. A member further "
-             "behind needs a snapshot",
+             "behind needs a snapshot. The default grows to 5 % of the disk, up to 64GiB",
              0, 1ull << 40);
   s.AddBytes("snapshot-rate", &kv->member.snapshot_bytes_per_second,
              "Bytes per second for sending snapshots and backups; 0: no limit", 0, 1ull << 40);

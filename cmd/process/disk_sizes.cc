@@ -20,4 +20,16 @@ DiskSizes DiskSizesFor(uint64_t disk_bytes) {
           .disk_full = 100 - std::min<uint64_t>(100 * headroom / total, 75)};
 }
 
+LogRetention LogRetentionFor(const LogResources& has) {
+  constexpr uint64_t kUsualBytes = uint64_t{4} << 30;
+  constexpr uint64_t kMostBytes = uint64_t{64} << 30;
+  constexpr uint64_t kIndexBytesPerEntry = 24;
+  const uint64_t share = has.disk_bytes / 20 >> 20 << 20;
+  const uint64_t segments = std::min<uint64_t>(has.descriptors / 16, 2048);
+  return {.hold_bytes =
+              std::clamp(std::min(share, segments * has.segment_bytes), kUsualBytes, kMostBytes),
+          .absent_bytes = std::min(share, kUsualBytes),
+          .hold_entries = std::max<uint64_t>(has.memory_bytes / 16 / kIndexBytesPerEntry, 8 << 20)};
+}
+
 }  // namespace kdb::process

@@ -24,5 +24,23 @@ TEST(DiskSizesTest, RefuseGrowthWellBeforeTheReserve) {
   }
 }
 
+TEST(LogRetentionTest, GrowsWithDiskAndMemoryAsFarAsDescriptorsAllow) {
+  constexpr uint64_t kGibibyte = 1 << 30;
+  LogResources has{.disk_bytes = 20 * kGibibyte,
+                   .memory_bytes = kGibibyte,
+                   .descriptors = 1 << 20,
+                   .segment_bytes = 32 << 20};
+  EXPECT_THAT(LogRetentionFor(has), testing::FieldsAre(4 * kGibibyte, kGibibyte, 8U << 20));
+  has.disk_bytes = 200 * kGibibyte;
+  has.memory_bytes = 12 * kGibibyte;
+  EXPECT_THAT(LogRetentionFor(has), testing::FieldsAre(10 * kGibibyte, 4 * kGibibyte, 32U << 20));
+  has.disk_bytes = 4000 * kGibibyte;
+  EXPECT_EQ(LogRetentionFor(has).hold_bytes, 64 * kGibibyte);
+  has.segment_bytes = 8 << 20;
+  EXPECT_EQ(LogRetentionFor(has).hold_bytes, 16 * kGibibyte);
+  has.descriptors = 1024;
+  EXPECT_EQ(LogRetentionFor(has).hold_bytes, 4 * kGibibyte);
+}
+
 }  // namespace
 }  // namespace kdb::process

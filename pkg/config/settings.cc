@@ -362,6 +362,7 @@ const Settings::Setting* Settings::Find(const std::string& name) const {
 
 absl::Status Settings::Set(const Setting& setting, const std::vector<std::string>& values,
                            const std::string& where) {
+  given_.insert(setting.name);
   absl::Status status = setting.set(values);
   if (status.ok()) return status;
   return absl::InvalidArgumentError(fmt::format("{}: {}", where, std::string(status.message())));

@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -65,6 +66,8 @@ class Settings {
 
   // The current value of each setting that --help lists, by name, as a flag would spell it.
   std::map<std::string, std::string> Values() const;
+  // Whether a flag, the file or a variable gave this setting.
+  bool IsGiven(const std::string& name) const { return given_.contains(name); }
 
  private:
   struct Setting;
@@ -83,6 +86,7 @@ class Settings {
   std::string description_;
   std::string version_;
   std::vector<std::unique_ptr<Setting>> settings_;
+  std::set<std::string> given_;
 };
 
 }  // namespace kdb::config

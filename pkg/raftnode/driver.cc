@@ -38,6 +38,8 @@ LogBudget MakeBudget(const Options& options, const wal::Recovered& recovered, ra
                      Clock::Duration now) {
   return LogBudget({.keep_bytes = options.log_keep_bytes,
                     .hold_bytes = options.log_hold_bytes,
+                    .absent_bytes = options.log_absent_bytes,
+                    .hold_entries = options.log_hold_entries,
                     .step_bytes = options.log_step_bytes,
                     .flush_bytes = options.flush_log_bytes,
                     .flush_interval = options.flush_interval},

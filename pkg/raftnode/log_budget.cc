@@ -51,7 +51,7 @@ void LogBudget::FlushBegan(Clock::Duration now) {
 // and served from the log.
 void LogBudget::Follow(const std::vector<raft::ProgressStatus>& members, Clock::Duration now) {
   std::map<raft::NodeId, Clock::Duration> heard;
-  held_behind_ = kNothing;
+  held_behind_ = absent_behind_ = kNothing;
   for (const raft::ProgressStatus& member : members) {
     // A new leader cannot know for how long one has been silent.
     const auto before = heard_.find(member.id);
@@ -59,8 +59,12 @@ void LogBudget::Follow(const std::vector<raft::ProgressStatus>& members, Clock::
     const Clock::Duration last = silent ? before->second : now;
     heard[member.id] = last;
     // Who lost acknowledged entries is to be replaced.
-    if (now - last >= kGoneAfter || member.suspect) continue;
-    held_behind_ = std::min(held_behind_, member.match);
+    if (member.suspect) continue;
+    if (now - last < kGoneAfter) {
+      held_behind_ = std::min(held_behind_, member.match);
+    } else if (member.match >= cut_) {
+      absent_behind_ = std::min(absent_behind_, member.match);
+    }
   }
   heard_ = std::move(heard);
   std::erase_if(readers_,
@@ -88,10 +92,12 @@ uint64_t LogBudget::UnflushedBytes() const {
 
 bool LogBudget::MayCut(const Point& point) const {
   if (disk_level_ == DiskLevel::kReserve && point.index <= held_behind_) return true;
-  const bool held = room_ && point.index > held_behind_ && last_ - point.index <= kMostEntriesHeld;
-  const uint64_t keep =
-      held ? std::max(options_.hold_bytes, options_.keep_bytes) : options_.keep_bytes;
-  return appended_ - point.bytes >= keep;
+  size_t held = 0;
+  if (room_ && last_ - point.index <= options_.hold_entries) {
+    if (point.index > absent_behind_) held = std::min(options_.absent_bytes, options_.hold_bytes);
+    if (point.index > held_behind_) held = options_.hold_bytes;
+  }
+  return appended_ - point.bytes >= std::max(held, options_.keep_bytes);
 }
 
 raft::Index LogBudget::CutAfterFlush(raft::Index persisted) {

@@ -23,8 +23,6 @@ class LogBudget {
   // A member that installs a snapshot, or is restarted, comes back: it is gone when nothing was
   // heard of it for so long.
   static constexpr std::chrono::minutes kGoneAfter{5};
-  // Held for members that lack them: the log's index has 24 bytes of memory for each.
-  static constexpr uint64_t kMostEntriesHeld = 8 << 20;
   static constexpr size_t kMostReaders = 16;
   // A restart applies again what was not flushed, and on cold caches. In time of a processor: who
   // waits for one would flush ever more often, and wait the longer.
@@ -34,8 +32,10 @@ class LogBudget {
 
   struct Options {
     size_t keep_bytes = 0;
-    size_t hold_bytes = 0;        // at most, for members that lack entries
-    size_t step_bytes = 1 << 20;  // the log is cut by at least so much
+    size_t hold_bytes = 0;               // at most, for members that lack entries
+    size_t absent_bytes = 0;             // of that, for members that are gone
+    uint64_t hold_entries = UINT64_MAX;  // at most
+    size_t step_bytes = 1 << 20;         // the log is cut by at least so much
     size_t flush_bytes = 0;
     std::chrono::nanoseconds flush_interval{0};
   };
@@ -56,7 +56,8 @@ class LogBudget {
   void FlushBegan(Clock::Duration now);
   // A leader's view of the members (RaftStatus), to be told at every tick; empty: it leads no more.
   // What one of them lacks is kept, up to hold_bytes, so that it need not fetch a snapshot, or
-  // finds the log behind the one that it fetched.
+  // finds the log behind the one that it fetched. A member that is gone gets absent_bytes, until
+  // the log no longer reaches it.
   void Follow(const std::vector<raft::ProgressStatus>& members, Clock::Duration now);
   // Keeps the entries after `after` for a reader outside the group, as for a member that lacks
   // them. The reader is forgotten after kGoneAfter, with nullopt, or to make room for a newer one.
@@ -102,6 +103,7 @@ class LogBudget {
 
   static constexpr raft::Index kNothing = std::numeric_limits<raft::Index>::max();
   raft::Index held_behind_ = kNothing;
+  raft::Index absent_behind_ = kNothing;           // the same for members that are gone
   std::map<raft::NodeId, Clock::Duration> heard_;  // of the members, and when last
   std::map<uint64_t, Reader> readers_;
   bool room_ = true;

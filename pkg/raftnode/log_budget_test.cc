@@ -16,6 +16,7 @@ using std::chrono::seconds;
 constexpr size_t kMiB = 1 << 20;
 constexpr LogBudget::Options kOptions{.keep_bytes = 4 * kMiB,
                                       .hold_bytes = 8 * kMiB,
+                                      .hold_entries = 1000,
                                       .flush_bytes = 2 * kMiB,
                                       .flush_interval = seconds(100)};
 
@@ -150,6 +151,34 @@ TEST_F(HeldLog, StaysWhileAMemberIsAwayButNotForWhoDoesNotComeBack) {
   EXPECT_EQ(budget_.CutAfterFlush(10), 6);
 }
 
+class AbsentMemberLog : public ::testing::Test {
+ protected:
+  AbsentMemberLog() {
+    budget_.Follow({{.id = 2, .match = 3, .recent_active = true}}, seconds(0));
+    for (raft::Index i = 1; i <= 9; ++i) budget_.Appended(i, kMiB);
+    StayAway();
+  }
+  void StayAway() { budget_.Follow({{.id = 2, .match = 3}}, std::chrono::hours(24)); }
+
+  LogBudget budget_{
+      {.keep_bytes = kMiB, .hold_bytes = 20 * kMiB, .absent_bytes = 6 * kMiB}, {}, 0, seconds(0)};
+};
+
+TEST_F(AbsentMemberLog, StaysUpToItsOwnLimitAndThenGoesEntirely) {
+  EXPECT_EQ(budget_.CutAfterFlush(9), 3);
+  StayAway();
+  EXPECT_EQ(budget_.Cut(), 0);
+  budget_.Appended(10, kMiB);
+  EXPECT_EQ(budget_.CutAfterFlush(10), 4);
+  StayAway();
+  EXPECT_EQ(budget_.Cut(), 9);
+}
+
+TEST_F(AbsentMemberLog, EndsWhereTheDiskFillsUp) {
+  budget_.SetRoom(false);
+  EXPECT_EQ(budget_.CutAfterFlush(9), 8);
+}
+
 TEST_F(HeldLog, OfANewLeaderStaysForWhoWasAwayWhenItBegan) {
   Follow({.id = 2, .match = 3}, 100);
   Follow({.id = 2, .match = 3}, kGoneAt - 1);
@@ -178,7 +207,7 @@ TEST_F(HeldLog, EndsWhereTheDiskFillsUp) {
 
 TEST_F(HeldLog, IsNotLongerThanItsIndexMayBe) {
   Follow({.id = 2, .match = 3, .recent_active = true});
-  budget_.Appended(11 + LogBudget::kMostEntriesHeld, kMiB);
+  budget_.Appended(11 + kOptions.hold_entries, kMiB);
   EXPECT_EQ(budget_.CutAfterFlush(11), 7);
 }
 

@@ -51,6 +51,8 @@ struct Options {
   size_t log_cache_bytes = 32 << 20;        // newest entries kept in memory for sending
   size_t log_keep_bytes = 64 << 20;         // of applied and flushed entries, for slow followers
   size_t log_hold_bytes = size_t{4} << 30;  // at most, kept by a leader for members that lack it
+  size_t log_absent_bytes = 0;              // of that, for members that are absent for long
+  uint64_t log_hold_entries = 8 << 20;      // at most; each takes 24 bytes of memory
   size_t log_step_bytes = 1 << 20;          // the log is cut by at least so much at once
   size_t flush_log_bytes = 64 << 20;        // log since the last flush of the state machine
   std::chrono::seconds flush_interval{120};

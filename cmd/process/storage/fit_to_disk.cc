@@ -1,6 +1,7 @@
 #include "cmd/process/storage/fit_to_disk.h"
 
 #include <fmt/format.h>
+#include <sys/resource.h>
 
 #include <algorithm>
 #include <string>
@@ -48,6 +49,21 @@ DiskSizes FitToDisk(const member::Environment& env, member::ServerOptions& serve
   if (!lowered.empty())
     env.logger->info("the disk has only {} MiB, so:{}", disk_bytes >> 20, lowered);
   return sizes;
+}
+
+void FitLogRetention(FileSystem& fs, uint64_t memory_bytes, bool hold_is_given,
+                     member::ServerOptions& server) {
+  raftnode::Options& raft = server.member.raft;
+  const uint64_t disk_bytes = DiskBytesOf(fs, server.member.data_dir);
+  rlimit files{};
+  if (disk_bytes == kUnknownDiskBytes || getrlimit(RLIMIT_NOFILE, &files) != 0) return;
+  const LogRetention retention = LogRetentionFor({.disk_bytes = disk_bytes,
+                                                  .memory_bytes = memory_bytes,
+                                                  .descriptors = files.rlim_cur,
+                                                  .segment_bytes = raft.wal.segment_bytes});
+  if (!hold_is_given) raft.log_hold_bytes = retention.hold_bytes;
+  raft.log_absent_bytes = retention.absent_bytes;
+  raft.log_hold_entries = retention.hold_entries;
 }
 
 }  // namespace kdb::process

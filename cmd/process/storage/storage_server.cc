@@ -4,6 +4,7 @@
 #include "cmd/process/memory_watch.h"
 #include "cmd/process/process.h"
 #include "cmd/process/settings_metric.h"
+#include "cmd/process/storage/fit_to_disk.h"
 #include "cmd/process/tls_files.h"
 #include "pkg/base/random.h"
 #include "pkg/base/status.h"
@@ -39,8 +40,8 @@ void AddSettings(const StorageProgram& program, config::Settings& s, LogSettings
         "Start a group's only member although the end of its Raft log is lost. Set it for one "
         "start only");
   s.AddDuration("hash-check", &server.hash_check.every,
-                "How often replicas compare hashes of their data; 0s: never", milliseconds(0),
-                milliseconds(7 * 24 * 3600 * 1000));
+                "Pause between cycles in which replicas compare hashes of their data; 0s: never",
+                milliseconds(0), milliseconds(7 * 24 * 3600 * 1000));
   AddLogSettings(s, log);
 }
 
@@ -61,6 +62,9 @@ absl::Status Serve(const StorageProgram& program, const config::Settings& settin
   obs::Registry metrics = NewRegistry();
   KDB_ASSIGN_OR_RETURN(const Memory memory, ProcessMemory());
   const MemoryWatch memory_watch(memory, metrics);
+  if (program.role == tls::Role::kKv) {
+    FitLogRetention(*fs, memory.bytes, settings.IsGiven("log-hold"), server);
+  }
   ExportSettings(settings, metrics);
   TlsFiles tls_files(clock, metrics, logger);
   KDB_ASSIGN_OR_RETURN(server.listen.tls, tls_files.ForCluster(tls, program.role));
