@@ -304,5 +304,25 @@ TEST_F(FetcherTest, WhatAFormerLifeBeganIsDroppedWhenItIsNotWanted) {
   }
 }
 
+TEST_F(FetcherTest, CountsTheSnapshotsThatItTriesButNotTheConnections) {
+  const obs::Gauge& attempts = metrics_.AddGauge("kdb_snapshot_attempts", "");
+  answers_ = 2;
+  fetcher_->Want(40);
+  Run();
+  answers_ = 2;
+  Pass(executor_.next_timer());
+  EXPECT_EQ(connects_, 2);
+  EXPECT_EQ(attempts.Value(), 1);
+  answers_ = 2;
+  fetcher_->Want(applied_ = 70);
+  Run();
+  Pass(executor_.next_timer());
+  EXPECT_EQ(attempts.Value(), 2);
+  answers_ = 1'000'000;
+  Pass(executor_.next_timer());
+  EXPECT_EQ(fetched_, 1);
+  EXPECT_EQ(attempts.Value(), 0);
+}
+
 }  // namespace
 }  // namespace kdb::snapshot

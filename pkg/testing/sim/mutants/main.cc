@@ -70,6 +70,8 @@ const char* UnitTestProgram(Finder finder) {
       return KDB_RPC_TEST;
     case Finder::kRaftTest:
       return KDB_RAFT_TEST;
+    case Finder::kSnapshotTest:
+      return KDB_SNAPSHOT_TEST;
     case Finder::kNodeTest:
       return KDB_TESTING_TEST;
     default:

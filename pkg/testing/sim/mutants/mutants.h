@@ -20,6 +20,7 @@ enum class Finder {
   kRoutingTest,
   kRpcTest,
   kRaftTest,
+  kSnapshotTest,
   kNodeTest,  // pkg/testing/raftnode_*_test.cc
 };
 
@@ -186,6 +187,10 @@ inline constexpr Mutant kMutants[] = {
      "starts with a log up to|had acknowledged|this member acknowledged entry",
      "segment=16384 flush-log=4096 log-keep=0 log-step=1 log-hold=16384 gap=150ms "
      "faults=partition,one-way,transfer,stop,slow-disk,break-links,weather"},
+    {"snapshot_keeps_changed_file", "a snapshot takes an older file of the same name and size",
+     Finder::kSnapshotTest, 1, "KeptFilesTest.OnlyUnchangedFilesStay"},
+    {"snapshot_trusts_kept_file", "a file from before a restart is installed unread",
+     Finder::kSnapshotTest, 1, "KeptFilesTest.FilesOfAnEarlierProcessAreVerified"},
     {"sessions_only_in_memory",
      "a replica that starts, on its own state or a snapshot, knows no session", Finder::kCluster,
      100, "another state than others"},
