@@ -345,5 +345,13 @@ TEST_F(DelaySettingTest, TheFileAndTheFlagOverrideTheVariable) {
   EXPECT_THAT(DelayOf({}), HasSubstr("KDB_TEST_DELAY: 'soon'"));
 }
 
+TEST_F(SettingsTest, KnowsWhichSettingsWereGivenEvenAtTheirDefaults) {
+  const std::string file = WriteFile("cache: 1MiB\n");
+  ASSERT_TRUE(Parse({"--threads=2", "--config", file.c_str()}).ok());
+  EXPECT_TRUE(settings_.IsGiven("threads"));
+  EXPECT_TRUE(settings_.IsGiven("cache"));
+  EXPECT_FALSE(settings_.IsGiven("listen"));
+}
+
 }  // namespace
 }  // namespace kdb::config

@@ -104,8 +104,8 @@ class HashCheckTest : public ::testing::Test {
       });
     };
     node.check = std::make_unique<HashCheck>(
-        HashCheckOptions{.every = every_, .bytes_per_second = rate_}, *node.executor, clock_,
-        obs::NullLogger(), node.metrics,
+        HashCheckOptions{.every = every_, .bytes_per_second = rate_, .range_bytes = 300'000},
+        *node.executor, clock_, obs::NullLogger(), node.metrics,
         HashCheck::Links{.propose = propose, .on_damage = [&node](const absl::Status& why) {
                            node.damage.Update(why);
                          }});
@@ -121,6 +121,12 @@ class HashCheckTest : public ::testing::Test {
   void Log(const std::optional<raft::StateHash>& verdict) {
     ++index_;
     if (verdict) ++verdicts_;
+    if (!verdict && by_range_) {
+      const Node& leader = nodes_[status_.id];
+      const HashRange range = leader.check->NextRange(*leader.engine).value();
+      starts_.push_back(range.start);
+      for (raft::NodeId id : kMembers) Put(id, std::string(kHashRangeKey), EncodeHashRange(range));
+    }
     for (raft::NodeId id : kMembers) {
       Node& node = nodes_[id];
       if (verdict) {
@@ -171,7 +177,9 @@ class HashCheckTest : public ::testing::Test {
   milliseconds every_ = kEvery;
   milliseconds look_{100};
   uint64_t rate_ = 0;
-  std::vector<Node> nodes_;  // by id
+  bool by_range_ = false;
+  std::vector<std::string> starts_;  // of the logged ranges
+  std::vector<Node> nodes_;          // by id
   raft::Index index_ = 7;
   int verdicts_ = 0;
   raft::RaftStatus status_;
@@ -376,6 +384,60 @@ TEST_F(HashCheckTest, ItCanBeSwitchedOff) {
       HashCheck::Links{.propose = [](auto, auto) { FAIL(); }, .on_damage = nullptr});
   RunFor(kEvery * 3);
   EXPECT_EQ(index_, 7u);
+}
+
+// The state has four ranges. A full range takes a second.
+class RangeCheckTest : public HashCheckTest {
+ protected:
+  RangeCheckTest() {
+    by_range_ = true;
+    rate_ = 256 << 10;
+    every_ = seconds(100);
+    for (raft::NodeId id : kMembers) Start(id);
+    RunFor(every_ + seconds(5));
+  }
+};
+
+TEST_F(RangeCheckTest, TheLeaderRestsBetweenRangesAndPausesBetweenCycles) {
+  for (size_t ranges = 1; ranges <= 4; ++ranges) {
+    EXPECT_EQ(starts_.size(), ranges);
+    EXPECT_THAT(Snapshots(), ElementsAre(0, 0, 0));
+    RunFor(seconds(10));
+  }
+  RunFor(seconds(80));
+  EXPECT_EQ(Count(2, "kdb_hash_checks_total"), 4);
+  EXPECT_EQ(Count(2, "kdb_hash_cycles_total"), 1);
+  RunFor(seconds(10));
+  EXPECT_EQ(starts_.at(4), "");
+}
+
+TEST_F(RangeCheckTest, DamageIsFoundWhenItsRangeComes) {
+  Put(3, "key999", "other");
+  RunFor(seconds(20));
+  EXPECT_THAT(Damaged(), ElementsAre());
+  RunFor(seconds(10));
+  EXPECT_THAT(Damaged(), ElementsAre(3));
+}
+
+TEST_F(RangeCheckTest, TheNextLeaderContinues) {
+  status_.id = 2;
+  RunFor(seconds(30));
+  EXPECT_EQ(starts_.size(), 4);
+  EXPECT_EQ(Count(2, "kdb_hash_cycles_total"), 1);
+}
+
+TEST_F(RangeCheckTest, ARestartOfAllRepeatsOnlyTheNewestRange) {
+  RunFor(seconds(10));
+  for (raft::NodeId id : kMembers) Start(id);
+  RunFor(every_ + seconds(5));
+  EXPECT_NE(starts_.at(1), "");
+  EXPECT_EQ(starts_.at(2), starts_.at(1));
+}
+
+TEST_F(RangeCheckTest, ARangeThatTheLeaderCouldNotReadIsRepeated) {
+  nodes_[1].readable = absl::UnavailableError("too many open files");
+  RunFor(every_ + seconds(10));
+  EXPECT_EQ(starts_.at(2), starts_.at(1));
 }
 
 }  // namespace

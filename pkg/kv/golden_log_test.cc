@@ -27,6 +27,8 @@
 namespace kdb::kv {
 namespace {
 
+const hashcheck::HashRange kGoldenRange{.start = "key", .bytes = 1000};
+
 constexpr std::string_view kAdvice =
     "Replicas of different builds would not agree. Let the change count from a new apply level on "
     "(pkg/kv/FORMAT.md), with a log of its own in testdata. Only before the first release: "
@@ -228,6 +230,7 @@ class LogPlayer {
     if (kind == "set_limit") AppendLimit(line);
     if (kind == "measure") AppendMeasurement(line);
     if (kind == "hash_check") log_.Add(EntryKind::kHashCheck);
+    if (kind == "hash_range") log_.Add(EntryKind::kHashCheck, EncodeHashRange(kGoldenRange));
     if (kind == "hash_verdict") {
       log_.Add(EntryKind::kHashVerdict, EncodeStateHash({.index = log_.Last(), .digest = 1}));
     }

@@ -110,5 +110,22 @@ TEST_F(HashPointTest, StepsComeToTheSameDigest) {
   }
 }
 
+TEST(StoredHashRangeTest, IsThatOfTheNewestCheckFromItsLevelOn) {
+  LogBuilder log;
+  Replica replica;
+  const auto stored_after = [&](std::string_view body) {
+    log.Add(EntryKind::kHashCheck, body);
+    replica.CatchUp(log.log(), 1);
+    return hashcheck::ReadHashRange(replica.state().engine()).value();
+  };
+  const hashcheck::HashRange range{.start = "k", .bytes = 100};
+  log.RaiseLevel(kHashRangeLevel - 1);
+  EXPECT_EQ(stored_after(EncodeHashRange(range)), hashcheck::HashRange());
+  log.RaiseLevel(kHashRangeLevel);
+  EXPECT_EQ(stored_after(EncodeHashRange(range)), range);
+  EXPECT_EQ(stored_after(kReportOnly), range);
+  EXPECT_EQ(stored_after(""), hashcheck::HashRange());
+}
+
 }  // namespace
 }  // namespace kdb::kv

@@ -227,6 +227,23 @@ TEST_F(CreateTest, VerifyComparesTheReplayWithTheReplicasHashes) {
   }
 }
 
+TEST_F(CreateTest, VerifyHashesTheSameRangeAsTheReplicas) {
+  for (const uint64_t error : {0, 1}) {
+    Once("Hold", [&] {
+      const hashcheck::HashRange range{.start = "\x01", .bytes = 50};
+      cluster_.Log(1, kv::EntryKind::kHashCheck, EncodeHashRange(range));
+      hashcheck::StateHasher hasher(range);
+      EXPECT_TRUE(hasher.Step(*cluster_.group(1).engine, SIZE_MAX).ok());
+      const raft::StateHash hash{cluster_.group(1).log.size(), hasher.digest() + error};
+      cluster_.Log(1, kv::EntryKind::kHashVerdict, kv::EncodeStateHash(hash));
+      return absl::OkStatus();
+    });
+    ASSERT_TRUE(Create().ok());
+    const absl::StatusOr<Verified> verified = VerifyPoint(repository_, Find().value(), replay_);
+    EXPECT_EQ(verified.ok() && verified->hashes_compared == 1, error == 0) << verified.status();
+  }
+}
+
 TEST_F(CreateTest, NamesFromAManifestStayInsideTheScratchDirectoryAndTheStore) {
   const backuppb::Manifest manifest = Create().value();
   for (const char* name : {"../outside", "/outside", "a/b", "..", ""}) {

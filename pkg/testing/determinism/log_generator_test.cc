@@ -109,7 +109,12 @@ void LogGenerator::AddOther() {
       ApplyLast();
       break;
     case 1: {
-      const uint64_t hash = Add(EntryKind::kHashCheck).state_hash;
+      // Below kHashRangeLevel, the range has no effect.
+      const hashcheck::HashRange range{.start = "\x01", .bytes = log_.Last()};
+      Add(EntryKind::kHashCheck, log_.Last() % 3 == 0 ? "" : EncodeHashRange(range));
+      hashcheck::StateHasher hasher(hashcheck::ReadHashRange(cold_.engine()).value());
+      KDB_CHECK(hasher.Step(cold_.engine(), SIZE_MAX).ok());
+      const uint64_t hash = hasher.digest();
       Add(EntryKind::kHashVerdict, kv::EncodeStateHash({.index = log_.Last(), .digest = hash}));
       break;
     }

@@ -68,6 +68,7 @@ void VisitSettings(Scenario& s, Visit visit) {
   visit("calls", s.calls);
   visit("delay", s.calm.max_delay);
   VisitLogSettings(s.replica.raft, visit);
+  visit("hash-range", s.replica.hash_check.range_bytes);
   visit("snapshot-rate", s.snapshot_bytes_per_second);
   visit("snapshot-part", s.snapshot_part_bytes);
   visit("window-batches", s.replica.shard.rules.session_window_batches);

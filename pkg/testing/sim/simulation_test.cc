@@ -81,6 +81,14 @@ TEST(SimulationDeterminismTest, SameTraceWithBackups) {
   EXPECT_EQ(report.trace_hash, TraceOf(scenario));
 }
 
+TEST(SimulationSizeTest, ReplicasAndRestoresAgreeOnTinyHashRanges) {
+  for (const char* text : {"backups=1 upgrades=0 log-hold=1073741824", "upgrades=1"}) {
+    const Scenario scenario = *Scenario::FromSeed(4).With(text)->With(
+        "hash-range=500 faults=transfer,kill gap=1500ms time=10s calls=500");
+    EXPECT_EQ(sim::Run(scenario, false).problems, std::vector<std::string>()) << text;
+  }
+}
+
 TEST(SimulationDeterminismTest, SameTraceWithCopies) {
   const Scenario scenario = *Scenario::FromSeed(1).With(
       "copies=1 step-work=700 at-once=2 lease-ms=100 page-bytes=48 proxies=2 think=5ms upgrades=0 "
