@@ -404,6 +404,17 @@ tests:
       - {eval_time: 15m, expr: *firing, exp_samples: [{value: 1, labels: '{alertname="KdbMemberLags", severity="warning", namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-1"}'}]}
       - {eval_time: 20m, expr: *firing}
 
+  - name: a member tries one snapshot after another
+    interval: 1m
+    input_series:
+      - {series: 'kdb_snapshot_attempts{namespace="a", app_kubernetes_io_instance="my", pod="x"}', values: 1 2 2 2 3x5 0x20}
+      - {series: 'kdb_snapshots_installed_total{namespace="a", app_kubernetes_io_instance="my", pod="y"}', values: 1x12 2 3 4x20}
+    promql_expr_test:
+      - {eval_time: 4m, expr: *firing}
+      - {eval_time: 6m, expr: *firing, exp_samples: [{value: 1, labels: '{alertname="KdbSnapshotRepeats", severity="warning", namespace="a", app_kubernetes_io_instance="my", pod="x"}'}]}
+      - {eval_time: 11m, expr: *firing}
+      - {eval_time: 18m, expr: *firing, exp_samples: [{value: 1, labels: '{alertname="KdbSnapshotRepeats", severity="warning", namespace="a", app_kubernetes_io_instance="my", pod="y"}'}]}
+
   - name: memory is near its limit
     interval: 1m
     input_series:

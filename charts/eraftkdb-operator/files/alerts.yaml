@@ -295,6 +295,17 @@ groups:
           description: The member cannot take over quickly if the leader fails.
           runbook_url: docs/alerts.md#kdbmemberlags
 
+      # A member can also install each snapshot, and then find that the log after it is gone.
+      - alert: KdbSnapshotRepeats
+        expr: |
+          max by (namespace, app_kubernetes_io_instance, pod) (kdb_snapshot_attempts >= 3 or increase(kdb_snapshots_installed_total[1h]) >= 3)
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.pod }} has tried three snapshots or more to catch up. Its log says why."
+          description: The group has one replica less meanwhile. If the snapshot does not fit beside the old data, replace the member.
+          runbook_url: docs/alerts.md#kdbsnapshotrepeats
+
       - alert: KdbMemoryNearLimit
         expr: kdb_memory_resident_bytes / kdb_memory_limit_bytes > 0.9
         for: 5m
