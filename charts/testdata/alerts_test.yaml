@@ -514,6 +514,10 @@ tests:
       - {series: 'kdb_meta_move_slots_left{app_kubernetes_io_instance="still", pod="meta"}', values: 512x20 0x10}
       - {series: 'kdb_meta_move_slots_left{app_kubernetes_io_instance="still", pod="follower"}', values: 0x30}
       - {series: 'kdb_move_bytes_total{app_kubernetes_io_instance="still", pod="kv"}', values: 900x30}
+      - {series: 'kdb_move_bytes_total{app_kubernetes_io_instance="still", pod="resends"}', values: 0+900x30}
+      - {series: 'kdb_move_progress_bytes_total{app_kubernetes_io_instance="still", pod="resends"}', values: 900x30}
+      - {series: 'kdb_meta_move_slots_left{app_kubernetes_io_instance="busy-slot", pod="meta"}', values: 1x30}
+      - {series: 'kdb_move_progress_bytes_total{app_kubernetes_io_instance="busy-slot", pod="kv"}', values: 0+900x30}
       - {series: 'kdb_meta_move_slots_left{app_kubernetes_io_instance="failing", pod="meta"}', values: 512x20 0x10}
       - {series: 'kdb_move_bytes_total{app_kubernetes_io_instance="failing", pod="kv"}', values: 0+900x30}
       - {series: 'kdb_move_attempts_given_up_total{app_kubernetes_io_instance="failing", pod="kv"}', values: 0+1x30}

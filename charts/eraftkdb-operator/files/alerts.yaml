@@ -445,12 +445,15 @@ groups:
           runbook_url: docs/alerts.md#kdbclockahead
 
       # Slots change owner in portions, so one large slot may take long. Data that is sent counts as progress, unless attempts fail.
+      # Servers before 0.9.0 have no metric of progress, so all of their bytes count.
       - alert: KdbMoveStuck
         expr: |
           max by (namespace, app_kubernetes_io_instance) (kdb_meta_move_slots_left) > 0
           unless sum by (namespace, app_kubernetes_io_instance) (increase(kdb_move_slots_total[5m])) > 0
           unless (
-            sum by (namespace, app_kubernetes_io_instance) (increase(kdb_move_bytes_total[5m])) > 0
+            sum by (namespace, app_kubernetes_io_instance) (
+              increase(kdb_move_progress_bytes_total[5m]) or increase(kdb_move_bytes_total[5m])
+            ) > 0
             unless sum by (namespace, app_kubernetes_io_instance) (increase(kdb_move_attempts_given_up_total[5m])) > 0
           )
         for: 10m
