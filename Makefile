@@ -24,7 +24,7 @@ IMAGE ?= eraftkdb/eraftkdb:$(VERSION)
 
 .PHONY: help version build-deps deps test-deps build package package-test image release kind-up kind-down kube-tools manifests test lint
 .PHONY: quick-test-deps core-test-deps client-test-deps test-full test-quarter test-clients test-all image-programs image-test archive archive-test
-.PHONY: sanitize sanitize-changed tsan fuzz sim mutants bench faults chaos upgrade-test demo clean
+.PHONY: sanitize sanitize-changed tsan fuzz sim mutants bench faults chaos soak upgrade-test demo clean
 
 ##@ Get started
 help:  ## list the targets
@@ -253,6 +253,10 @@ chaos: deps build  ## MINUTES (3) of faults of every kind under load, judged by 
 	@cd e2e/chaos && CGO_ENABLED=0 go build -mod=readonly -o $(CURDIR)/build/kdb-chaos .
 	@build/kdb-chaos run --build build/release --dir build/chaos --judge --minutes $(MINUTES) $(if $(SEED),--seed $(SEED)) \
 	  $(if $(GRAY_EVERY),--gray-every $(GRAY_EVERY))
+
+soak: build-deps  ## 30 minutes that age a cluster; costs must stay flat: build/soak.svg; SOAK="--cycles 20"
+	$(call build_preset,release,binaries)
+	@python3 -B -m e2e.soak.soak --build build/release $(SOAK)
 
 upgrade-test:  ## a rolling upgrade under load from the programs in OLD=dir to NEW=dir (build/release/bin): build/upgrade/report.md
 	@test -n "$(OLD)" || { echo "OLD must name the directory with the earlier release's programs" >&2; exit 2; }

@@ -5,6 +5,7 @@ import hashlib
 import os
 import pathlib
 import subprocess
+import threading
 import time
 from typing import Any, Iterable, Optional
 
@@ -63,6 +64,15 @@ class Archive:
     def __exit__(self, *_: Any) -> None:
         self.process.kill()
         self.process.communicate()
+
+    def log_to(self, path: pathlib.Path) -> None:
+        """A long run needs this, because the archiver would block on a full pipe."""
+        def copy(pipe: Any) -> None:
+            with pipe, open(path, "w", buffering=1) as log:
+                log.writelines(pipe)
+
+        threading.Thread(target=copy, args=(self.process.stdout,), daemon=True).start()
+        self.process.stdout = None
 
     def metric(self, name: str) -> float:
         if self.process.poll() is not None:

@@ -3,6 +3,7 @@
 import contextlib
 import os
 import pathlib
+import time
 
 _TICKS = os.sysconf("SC_CLK_TCK")
 
@@ -52,6 +53,11 @@ def cpu_seconds(pid):
     return (int(stat[11]) + int(stat[12])) / _TICKS
 
 
+def exact_cpu_seconds(pid: int) -> float:
+    """Unlike cpu_seconds, it is not rounded to ticks. The clock's id is that of clock_getcpuclockid(3)."""
+    return time.clock_gettime(~pid << 3 | 2)
+
+
 def _keyed(path):
     fields = {}
     for line in pathlib.Path(path).read_text().splitlines():
@@ -70,6 +76,11 @@ def peak_rss_bytes(pid):
 
 def anonymous_bytes(pid):
     return int(_keyed(f"/proc/{pid}/status")["RssAnon"]) * 1024
+
+
+def written_bytes(pid: int) -> int:
+    """Bytes passed to write calls, but not to send calls."""
+    return int(_keyed(f"/proc/{pid}/io")["wchar"])
 
 
 def written_by_thread(pid):

@@ -1,0 +1,96 @@
+"""Two groups of three on small volumes, and what the kernel knows about their servers."""
+
+import collections
+import os
+import shutil
+import subprocess
+from typing import Any
+
+from e2e.harness import Test, deployment, namespaces, procfs
+from e2e.harness.cluster import PATIENT_SYNCS
+from e2e.harness.deployment import Deployment, Server
+from e2e.harness.limits import MIB
+
+SLOTS = {1: range(512), 2: range(512, 1024)}  # by group, at the start
+LOG_HOLD_MIB = 8
+_KV_FLAGS = ["--flush-log=1MiB", "--segment-size=1MiB", "--log-keep=1MiB", f"--log-hold={LOG_HOLD_MIB}MiB", "--hash-check=10s", PATIENT_SYNCS]
+_FAILED_WRITES = ("Compaction error: IO error", "No space left on device", "all writes are refused")
+_STARTS = 3
+
+
+def _pid_of(server: Server) -> int:
+    assert server.process is not None
+    return server.process.pid
+
+
+def _spent_by(server: Server) -> dict[str, int]:
+    pid = _pid_of(server)
+    return {"cpu_us": round(1e6 * procfs.cpu_seconds(pid)), "written": procfs.written_bytes(pid)}
+
+
+class SmallVolumes(Deployment):
+    """Each kv server has a tmpfs, so the test needs its own mount namespace."""
+
+    def __init__(self, test: Test, volume_mib: int) -> None:
+        super().__init__(test)
+        self.kv: list[Server] = []
+        self._volume_mib = volume_mib
+        self._spent_by_killed: collections.Counter[str] = collections.Counter()
+
+    def __exit__(self, *details: Any) -> None:
+        super().__exit__(*details)
+        for server in self.kv:
+            subprocess.run(["umount", server.data], check=True)
+
+    def server(self, kind: str, name: str, disk_limit: int = 100) -> Server:
+        server = super().server(kind, name, disk_limit)
+        if kind == "kv":
+            server.flags = ["--meta", deployment.addresses(self.meta), *_KV_FLAGS]
+            server.data.mkdir()
+            namespaces.mount("-t", "tmpfs", "-o", f"size={self._volume_mib}m", "none", server.data)
+            self.kv.append(server)
+        return server
+
+    def add_groups(self) -> None:
+        for slots in SLOTS.values():
+            self.add_group(3, f"{slots[0]}-{slots[-1]}")
+        deployment.await_probe(self.proxies, "/readyz")
+
+    def kill_leader(self, gid: int) -> Server:
+        """The victim is always the group's last server, so that the others live long enough to show a leak."""
+        victim = self.groups[gid][-1]
+        member = next(m["id"] for m in self.ask("member", "list", gid)["members"] if m["address"] == victim.address)
+        self.ctl("transfer-leader", gid, member)
+        self._kill(victim)
+        return victim
+
+    def start_cpu_s(self, gid: int) -> float:
+        """Restarts the group's victim a few times. The cheapest start counts, because the log to replay differs by chance."""
+        victim, costs = self.groups[gid][-1], []
+        for _ in range(_STARTS):
+            self._kill(victim)
+            deployment.start([victim])
+            costs.append(procfs.exact_cpu_seconds(_pid_of(victim)))
+            deployment.await_replicas(self.groups[gid])
+        return min(costs)
+
+    def spent(self) -> collections.Counter[str]:
+        """Returns the CPU time and the written bytes of all kv servers since the run began."""
+        return sum((collections.Counter(_spent_by(server)) for server in self.kv), self._spent_by_killed)
+
+    def usage(self, archiver_pid: int) -> dict[str, float]:
+        victims = [servers[-1] for servers in self.groups.values()]
+        lasting = [archiver_pid, *(_pid_of(server) for server in self.servers if server not in victims)]
+        return {"disk use, MiB": sum(shutil.disk_usage(server.data).used for server in self.kv) / MIB,
+                "files": sum(len(names) for server in self.kv for _, _, names in os.walk(server.data)),
+                "descriptors": sum(len(os.listdir(f"/proc/{pid}/fd")) for pid in lasting),
+                "memory, MiB": sum(map(procfs.anonymous_bytes, lasting)) / MIB}
+
+    def failed_writes(self) -> list[str]:
+        """Searches the logs of the servers and of RocksDB for failed compactions, and for disks without any room."""
+        logs = [(server.name, log.read_text(errors="replace")) for server in self.kv for log in (server.log, *server.data.glob("state/LOG*"))]
+        return [f"{name} logged {words!r}" for name, text in logs for words in _FAILED_WRITES if words in text]
+
+    def _kill(self, server: Server) -> None:
+        self._spent_by_killed.update(_spent_by(server))
+        deployment.kill([server])
