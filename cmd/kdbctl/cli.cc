@@ -11,6 +11,7 @@
 #include "pkg/base/text.h"
 #include "pkg/config/command_line.h"
 #include "pkg/config/values.h"
+#include "pkg/ctl/compact.h"
 #include "pkg/ctl/compare.h"
 #include "pkg/ctl/moves/rebalance_plan.h"
 #include "pkg/ctl/standalone/health.h"
@@ -50,6 +51,7 @@ Cli::Cli(CLI::App& app) {
   AddMaintenance(app);
   AddTop(app);
   AddCompare(app);
+  AddCompact(app);
   AddReport(app);
   AddStandalone(app);
   AddDemo(app);
@@ -369,6 +371,18 @@ void Cli::AddCompare(CLI::App& app) {
   AddClusterOption(*compare);
   compared_group_ = compare->add_option("gid", gid_, "Group id; 0: meta; omitted: all groups")
                         ->transform(kDecimal);
+}
+
+void Cli::AddCompact(CLI::App& app) {
+  CLI::App* compact =
+      Command(app, "compact",
+              "Free the disk space of deleted and overwritten data. All members of the group "
+              "rewrite their tables in the background, and the command does not wait for that",
+              [this] { return ctl::CompactGroup(ClusterOptions(), gid_); });
+  AddClusterOption(*compact);
+  compact->add_option("gid", gid_, "Group id; 0: meta; a standalone has group 1")
+      ->required()
+      ->transform(kDecimal);
 }
 
 void Cli::AddReport(CLI::App& app) {

@@ -52,6 +52,7 @@ class Cli {
   void AddMaintenance(CLI::App& app);
   void AddTop(CLI::App& app);
   void AddCompare(CLI::App& app);
+  void AddCompact(CLI::App& app);
   void AddRecover(CLI::App& app);
   void AddRescue(CLI::App& app);
   void AddReport(CLI::App& app);

@@ -69,6 +69,7 @@ class GroupMember final {
   const catalog::BirthCertificate& birth() const { return birth_; }
   raft::NodeId id() const { return self_.id; }
   const storage::Engine& engine() const { return *engine_; }
+  storage::Engine& engine() { return *engine_; }
   std::map<raft::NodeId, std::string> SecondRuns() const { return services_.raft.SecondRuns(); }
   uint64_t EngineBytes() const { return engine_->ApproximateBytes(); }
 

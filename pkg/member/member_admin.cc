@@ -123,8 +123,8 @@ void FillTls(const tls::Policy& policy, shardpb::TlsStatus* status) {
   for (const auto& ca : context->authorities()) status->add_ca_fingerprints(ca.fingerprint);
 }
 
-// kdbctl takes UNIMPLEMENTED to mean that the server is too old for a hash report.
-absl::Status NoMemberToHash(const absl::Status& why) {
+// kdbctl takes UNIMPLEMENTED to mean that the server is too old for the call.
+absl::Status NoMemberHere(const absl::Status& why) {
   return absl::IsUnimplemented(why) ? absl::UnavailableError(why.message()) : why;
 }
 
@@ -271,7 +271,7 @@ grpc::ServerUnaryReactor* MemberAdmin::StartHashReport(
     grpc::CallbackServerContext* context, const shardpb::StartHashReportRequest* request,
     shardpb::StartHashReportReply* reply) {
   auto member = MemberOf(request->cluster_id(), request->gid());
-  if (!member.ok()) return Answer(context, NoMemberToHash(member.status()));
+  if (!member.ok()) return Answer(context, NoMemberHere(member.status()));
   grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
   if (const absl::Status leads = (*member)->keeper().CheckLeader(); !leads.ok()) {
     rpc::Finish(reactor, *context, leads);
@@ -290,7 +290,7 @@ grpc::ServerUnaryReactor* MemberAdmin::GetHashReport(grpc::CallbackServerContext
                                                      const shardpb::GetHashReportRequest* request,
                                                      shardpb::GetHashReportReply* reply) {
   auto member = MemberOf(request->cluster_id(), request->gid());
-  if (!member.ok()) return Answer(context, NoMemberToHash(member.status()));
+  if (!member.ok()) return Answer(context, NoMemberHere(member.status()));
   Replica& replica = (*member)->replica();
   reply->set_member_id((*member)->id());
   reply->set_applied(replica.RaftStatus().applied);
@@ -300,6 +300,16 @@ grpc::ServerUnaryReactor* MemberAdmin::GetHashReport(grpc::CallbackServerContext
   reply->set_hash(report.hash.value_or(0));
   reply->set_failure(report.failure);
   for (const auto& [id, hash] : report.peers) (*reply->mutable_peer_hashes())[id] = hash;
+  return Answer(context, absl::OkStatus());
+}
+
+grpc::ServerUnaryReactor* MemberAdmin::Compact(grpc::CallbackServerContext* context,
+                                               const shardpb::CompactRequest* request,
+                                               shardpb::CompactReply*) {
+  auto member = MemberOf(request->cluster_id(), request->gid());
+  if (!member.ok()) return Answer(context, NoMemberHere(member.status()));
+  (*member)->engine().StartCompaction();
+  logger_->info("queued all tables for compaction, on request");
   return Answer(context, absl::OkStatus());
 }
 

@@ -47,6 +47,9 @@ class MemberAdmin : public shardpb::Admin::CallbackService {
   grpc::ServerUnaryReactor* GetHashReport(grpc::CallbackServerContext* context,
                                           const shardpb::GetHashReportRequest* request,
                                           shardpb::GetHashReportReply* reply) final;
+  grpc::ServerUnaryReactor* Compact(grpc::CallbackServerContext* context,
+                                    const shardpb::CompactRequest* request,
+                                    shardpb::CompactReply* reply) final;
 
  protected:
   // `directory` and `host` outlive the service. `version` is the program's.

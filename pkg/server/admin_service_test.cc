@@ -96,5 +96,11 @@ TEST_F(AdminServiceTest, CallsForTheMemberSayWhyThereIsNone) {
   EXPECT_THAT(TransferLeader(), HasSubstr("quarantine: a bad block"));
 }
 
+TEST_F(AdminServiceTest, APassiveServerRefusesToCompactUnlikeAnOlderRelease) {
+  const absl::Status refusal = admin_.Compact({address_}, {}, kPatience).at(0).status();
+  EXPECT_TRUE(absl::IsUnavailable(refusal));
+  EXPECT_THAT(refusal.ToString(), HasSubstr("this server is passive"));
+}
+
 }  // namespace
 }  // namespace kdb::server
