@@ -96,6 +96,10 @@ class PosixFile : public File {
     return static_cast<uint64_t>(st.st_size);
   }
 
+  absl::Status AdviseRandomReads() override {
+    errno = ::posix_fadvise(fd_.get(), 0, 0, POSIX_FADV_RANDOM);
+    return Check(errno == ENOSYS ? 0 : errno, "posix_fadvise");
+  }
   absl::Status DataSync() override { return Check(::fdatasync(fd_.get()), "fdatasync"); }
   absl::Status Sync() override { return Check(::fsync(fd_.get()), "fsync"); }
 

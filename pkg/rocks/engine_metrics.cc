@@ -12,6 +12,13 @@ EngineMetrics::EngineMetrics(obs::Registry* registry)
                                 "0: RocksDB accepts writes, 1: delays writes, 2: stops writes")),
       stall_seconds_(registry_.AddCounter("kdb_rocksdb_write_stall_seconds_total",
                                           "Time that writes waited for flushes or compactions")),
+      dead_bytes_(registry_.AddGauge("kdb_rocksdb_dead_bytes",
+                                     "Estimated bytes of replaced and deleted data in files")),
+      queued_tables_(registry_.AddGauge("kdb_rocksdb_reclaim_queued_tables",
+                                        "Tables that kdbctl compact has yet to rewrite")),
+      reclaim_errors_(
+          registry_.AddCounter("kdb_rocksdb_reclaim_errors_total",
+                               "Failed attempts to free dead bytes; state/LOG has the cause")),
       debt_(registry_.AddGauge("kdb_rocksdb_compaction_debt_bytes",
                                "Bytes that compactions have yet to rewrite, as RocksDB estimates")),
       level0_files_(registry_.AddGauge("kdb_rocksdb_level0_files",

@@ -1,4 +1,4 @@
-// Exports RocksDB's write stalls and compaction debt (kdb_rocksdb_*).
+// Exports RocksDB's write stalls, compaction debt and dead bytes (kdb_rocksdb_*).
 #pragma once
 
 #include <rocksdb/db.h>
@@ -24,6 +24,11 @@ class EngineMetrics final : public rocksdb::EventListener {
                         rocksdb::WriteBatch& batch);
   // Counts the time from `start` until now as a stall.
   void NoteStallSince(std::chrono::steady_clock::time_point start);
+  void SetSpace(uint64_t dead_bytes, size_t queued_tables) {
+    dead_bytes_.Set(static_cast<double>(dead_bytes));
+    queued_tables_.Set(static_cast<double>(queued_tables));
+  }
+  void NoteReclaimError() { reclaim_errors_.Increment(); }
 
   void OnFlushCompleted(rocksdb::DB* db, const rocksdb::FlushJobInfo&) override { Refresh(*db); }
   void OnCompactionCompleted(rocksdb::DB* db, const rocksdb::CompactionJobInfo&) override {
@@ -36,6 +41,9 @@ class EngineMetrics final : public rocksdb::EventListener {
   obs::Registry& registry_;
   obs::Gauge& stall_;
   obs::Counter& stall_seconds_;
+  obs::Gauge& dead_bytes_;
+  obs::Gauge& queued_tables_;
+  obs::Counter& reclaim_errors_;
 
   Mutex mu_;  // keeps an older reading from overwriting a newer one
   obs::Gauge& debt_;

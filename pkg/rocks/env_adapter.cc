@@ -247,6 +247,8 @@ IOStatus EnvAdapter::NewRandomAccessFile(const std::string& path, const FileOpti
                                          IODebugContext*) {
   auto file = Open(path, OpenMode::kReadOnly);
   if (!file.ok()) return ToRocks(file.status());
+  // RocksDB reads ahead by itself in scans and compactions.
+  if (absl::Status advised = (*file)->AdviseRandomReads(); !advised.ok()) return ToRocks(advised);
   *result = std::make_unique<RandomAccessFile>(*std::move(file), path.ends_with(".blob"), reads_);
   return IOStatus::OK();
 }

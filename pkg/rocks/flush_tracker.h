@@ -20,6 +20,7 @@ class FlushTracker final : public rocksdb::EventListener {
     uint64_t flushes = 0;   // completed
     uint64_t errors = 0;    // that end flushes, too
     rocksdb::Status error;  // the last
+    bool failing = false;   // no flush has completed since
     // The first that nobody can mend. RocksDB itself refuses writes only some time after it told
     // this.
     rocksdb::Status broken;
@@ -49,6 +50,7 @@ class FlushTracker final : public rocksdb::EventListener {
   void OnFlushCompleted(rocksdb::DB*, const rocksdb::FlushJobInfo&) override {
     MutexLock lock(mu_);
     ++state_.flushes;
+    state_.failing = false;
     NoteChangeLocked();
   }
   void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) override {
@@ -56,6 +58,7 @@ class FlushTracker final : public rocksdb::EventListener {
     if (reason == rocksdb::BackgroundErrorReason::kCompaction && error->IsNoSpace()) return;
     MutexLock lock(mu_);
     ++state_.errors;
+    state_.failing = true;
     state_.error = *error;
     if (!error->IsNoSpace() && state_.broken.ok()) state_.broken = *error;
     NoteChangeLocked();

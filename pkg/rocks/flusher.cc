@@ -77,7 +77,7 @@ rocksdb::Status Flusher::Flush(bool rocksdb_waits) {
 // One that was due when a compaction had no room for its record in the MANIFEST is forgotten by
 // RocksDB 7.8 (DBImpl::BackgroundFlush returns with that error, and leaves it in a queue that
 // nobody looks at): the wait would have no end.
-rocksdb::Status Flusher::Resume() {
+rocksdb::Status Flusher::Resume(absl::FunctionRef<bool()> compacting) {
   Mutex mu;
   CondVar changed;
   bool resumed = false;
@@ -85,7 +85,7 @@ rocksdb::Status Flusher::Resume() {
     MutexLock lock(mu);
     for (int idle = 0; !resumed && idle < kForgottenAfter;) {
       changed.WaitUntil(mu, Soon());
-      idle = WaitsForNothing() ? idle + 1 : 0;
+      idle = WaitsForNothing() && !compacting() ? idle + 1 : 0;
     }
     if (resumed) return;
     stuck_ = true;

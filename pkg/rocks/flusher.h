@@ -11,6 +11,7 @@
 #include <string>
 #include <utility>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "pkg/rocks/engine_metrics.h"
 #include "pkg/rocks/flush_tracker.h"
@@ -30,8 +31,9 @@ class Flusher {
   absl::Status AwaitMemory(EngineMetrics& metrics) const;
   // Returns when all that was written is durable.
   rocksdb::Status Flush();
-  // After an error: waits for a flush. Or the database is stuck from now on.
-  rocksdb::Status Resume();
+  // After an error: waits for a flush. Or the database is stuck from now on. RocksDB first waits
+  // for compactions; `compacting` tells of one that RocksDB does not count as running.
+  rocksdb::Status Resume(absl::FunctionRef<bool()> compacting);
   bool stuck() const { return stuck_; }
 
  private:

@@ -1,5 +1,3 @@
-#include "pkg/rocks/reclaim.h"
-
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
@@ -8,6 +6,7 @@
 
 #include "pkg/base/random.h"
 #include "pkg/rocks/rocks_engine.h"
+#include "pkg/rocks/space/disk_room.h"
 #include "pkg/testing/disk/memory_file_system.h"
 
 namespace kdb::rocks {
@@ -67,8 +66,7 @@ TEST(AmpleRoomTest, ReclaimingBeginsBeforeASmallDiskRefusesWrites) {
   EXPECT_EQ(AmpleRoomOn(1000 * kMebibyte), 200 * kMebibyte);
 }
 
-// They lie in files of their own, each with one that stays and has to move: a quarter of the files
-// at a time.
+// They lie in files of their own, each with one that stays and has to move.
 TEST(ReclaimLargeTest, TheirRoomIsGivenBackOnADiskThatFillsUp) {
   constexpr int kFiles = 12, kPerFile = 4;
   MemoryFileSystem fs;

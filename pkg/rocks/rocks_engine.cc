@@ -1,6 +1,7 @@
 #include "pkg/rocks/rocks_engine.h"
 
 #include <fmt/format.h>
+#include <rocksdb/convenience.h>
 #include <rocksdb/db.h>
 #include <rocksdb/env.h>
 #include <rocksdb/file_checksum.h>
@@ -10,25 +11,25 @@
 #include <atomic>
 #include <chrono>
 #include <optional>
+#include <set>
 #include <thread>
 #include <utility>
 #include <vector>
 
 #include "pkg/base/damage.h"
 #include "pkg/base/status.h"
-#include "pkg/rocks/blob_garbage.h"
 #include "pkg/rocks/engine_metrics.h"
 #include "pkg/rocks/env_adapter.h"
 #include "pkg/rocks/file_checksum.h"
 #include "pkg/rocks/flush_tracker.h"
 #include "pkg/rocks/flusher.h"
-#include "pkg/rocks/level0.h"
 #include "pkg/rocks/manifest_tail.h"
 #include "pkg/rocks/range_deletes.h"
-#include "pkg/rocks/reclaim.h"
 #include "pkg/rocks/rocks_options.h"
 #include "pkg/rocks/rocks_readers.h"
 #include "pkg/rocks/size_book.h"
+#include "pkg/rocks/space/level0.h"
+#include "pkg/rocks/space/reclaimer.h"
 #include "pkg/rocks/table_sizes.h"
 #include "pkg/storage/failed_iterator.h"
 
@@ -40,6 +41,7 @@ namespace {
 constexpr uint64_t kMaxUnflushedRangeDeletes = 200;
 constexpr std::chrono::milliseconds kStallStep{10};
 constexpr std::chrono::milliseconds kMaxStall{1000};
+constexpr std::chrono::seconds kReclaimEvery{1};
 constexpr size_t kVerifyBytes = 256 << 10;  // read at once
 constexpr int kNeverTooMany = 1 << 20;      // memtables
 constexpr uint64_t kNoFlush = UINT64_MAX;   // for CreateCheckpoint: its own may wait without end
@@ -54,6 +56,9 @@ class Batch final : public storage::WriteBatch {
   void DeleteRange(std::string_view begin, std::string_view end) override {
     if (begin >= end) return;
     Note(batch_.DeleteRange(ToSlice(begin), ToSlice(end)));
+    // RocksDB cuts tables only between records. With this record, the range can get a table of its
+    // own, whose compaction rewrites nothing else.
+    Note(batch_.Delete(ToSlice(begin)));
     ++range_deletes_;
     const storage::PartitionSet emptied = storage::PartitionsWithin(begin, end);
     std::erase_if(sizes_, [&](const SizeRow& row) { return emptied[row.partition]; });
@@ -67,7 +72,7 @@ class Batch final : public storage::WriteBatch {
     status_ = rocksdb::Status::OK();
   }
   size_t bytes() const override { return batch_.GetDataSize(); }
-  size_t count() const override { return batch_.Count(); }
+  size_t count() const override { return batch_.Count() - range_deletes_; }
 
   rocksdb::WriteBatch& batch() { return batch_; }
   size_t range_deletes() const { return range_deletes_; }
@@ -153,9 +158,11 @@ class RocksCopy final : public storage::Copy {
 class RocksEngine final : public storage::Engine {
  public:
   RocksEngine(FileSystem& fs, std::string dir, std::shared_ptr<rocksdb::Env> env,
-              rocksdb::Options options, std::shared_ptr<Patience> patience, obs::Registry* metrics)
+              rocksdb::Options options, std::shared_ptr<Patience> patience, obs::Registry* metrics,
+              std::optional<DiskLimits> disk)
       : fs_(fs),
         dir_(std::move(dir)),
+        disk_(disk),
         env_(std::move(env)),
         patience_(std::move(patience)),
         options_(std::move(options)),
@@ -167,7 +174,12 @@ class RocksEngine final : public storage::Engine {
         [flushes = flushes_](const absl::Status& shortage) { flushes->SetShortage(shortage); });
     options_.max_write_buffer_number = kNeverTooMany;  // Flusher::AwaitMemory waits
   }
-  ~RocksEngine() override { StopWaiting(); }
+  ~RocksEngine() override {
+    StopWaiting();
+    if (reclaim_thread_ == nullptr) return;
+    rocksdb::CancelAllBackgroundWork(db_.get(), /*wait=*/false);
+    reclaim_thread_.reset();
+  }
 
   absl::Status Open() {
     rocksdb::Options options = options_;
@@ -175,16 +187,24 @@ class RocksEngine final : public storage::Engine {
     options.listeners.push_back(range_deletes_);
     options.listeners.push_back(metrics_);
     options.listeners.push_back(sizes_);
-    const int usual_files =
-        std::exchange(options.level0_file_num_compaction_trigger, Level0Policy::kMostFiles);
+    options.listeners.push_back(dead_);
+    options.sst_partitioner_factory = cuts_;
+    options.disable_auto_compactions = true;  // Level0 enables them
     rocksdb::DB* db = nullptr;
     rocksdb::Status status = rocksdb::DB::Open(options, dir_, &db);
     db_.reset(db);
     if (status.ok()) flusher_.emplace(*db, flushes_, /*patient=*/patience_ != nullptr);
     if (status.ok()) status = LoadTables();
-    if (status.ok()) level0_.emplace(*db, usual_files, [this] { return IsShortOfRoom(fs_, dir_); });
-    if (status.ok()) metrics_->Refresh(*db);
-    return FromRocks(status);
+    KDB_RETURN_IF_ERROR(FromRocks(status));
+    metrics_->Refresh(*db);
+    const MeasureRoom room = [this] { return Room(); };
+    level0_.emplace(*db, options_, room);
+    reclaimer_.emplace(Reclaimer::Parts{*db, *dead_, *sizes_, *cuts_, *level0_, *metrics_, clock_,
+                                        room, [this] { return HasCheckpoint(); }});
+    if (!disk_) return absl::OkStatus();
+    reclaim_thread_ = NewThreadExecutor("reclaim");
+    ReclaimRegularly(*reclaim_thread_);
+    return absl::OkStatus();
   }
 
   absl::StatusOr<bool> Get(std::string_view key, std::string* value) const override {
@@ -205,7 +225,7 @@ class RocksEngine final : public storage::Engine {
   }
   std::unique_ptr<storage::WriteBatch> NewBatch() override { return std::make_unique<Batch>(); }
   std::unique_ptr<storage::Snapshot> NewSnapshot() const override {
-    return NewRocksSnapshot(*db_, *range_deletes_, *level0_);
+    return NewRocksSnapshot(*db_, *range_deletes_, *level0_, *reclaimer_);
   }
   std::unique_ptr<storage::Snapshot> NewMemorySnapshot() const override {
     return NewRocksMemorySnapshot(*db_, *level0_);
@@ -217,6 +237,7 @@ class RocksEngine final : public storage::Engine {
     KDB_RETURN_IF_ERROR(CheckAlive());
     KDB_RETURN_IF_ERROR(flusher_->AwaitMemory(*metrics_));
     level0_->BeforeWrite();
+    if (level0_->crowded()) AwaitCompaction();
     if (changes.range_deletes() > 0) range_deletes_->BeginWrite();
     rocksdb::Status status = metrics_->Write(*db_, write_options_, changes.batch());
     if (status.IsNoSpace() && ResumeWhenThereIsRoom()) {
@@ -247,7 +268,7 @@ class RocksEngine final : public storage::Engine {
 
   absl::Status Flush() override {
     KDB_RETURN_IF_ERROR(CheckAlive());
-    level0_->BeforeFlush(blob_garbage_.Adjust(*db_, IsShortOfRoom(fs_, dir_)));
+    level0_->Adjust();
     const uint64_t range_deletes = range_deletes_written_;
     rocksdb::Status status = flusher_->Flush();
     if (status.IsNoSpace() && ResumeWhenThereIsRoom()) status = flusher_->Flush();
@@ -262,6 +283,10 @@ class RocksEngine final : public storage::Engine {
     KDB_RETURN_IF_ERROR(FromRocks(rocksdb::Checkpoint::Create(db_.get(), &checkpoint)));
     std::unique_ptr<rocksdb::Checkpoint> owner(checkpoint);
     KDB_RETURN_IF_ERROR(FromRocks(owner->CreateCheckpoint(dir, kNoFlush)));
+    {
+      MutexLock lock(mu_);
+      checkpoints_.insert(dir);
+    }
     // RocksDB syncs the files and `dir`, and renames `dir` into place, but leaves its name
     // unsynced.
     return fs_.SyncDir(ParentOf(dir));
@@ -284,6 +309,7 @@ class RocksEngine final : public storage::Engine {
   uint64_t UnflushedRangeDeletes() const override {
     return range_deletes_written_ - range_deletes_flushed_;
   }
+  void StartCompaction() override { reclaimer_->QueueAll(); }
   void StopWaiting() override {
     stopping_ = true;
     if (patience_ != nullptr) patience_->Stop();
@@ -298,6 +324,7 @@ class RocksEngine final : public storage::Engine {
     rocksdb::Status loaded = db_->GetPropertiesOfAllTables(&tables);
     range_deletes_->Load(tables);
     sizes_->Load(tables);
+    dead_->Load(tables);
     if (loaded.ok() || !is_damaged()) return loaded;
     range_deletes_->AssumeSome();
     return rocksdb::Status::OK();
@@ -332,6 +359,52 @@ class RocksEngine final : public storage::Engine {
     }
   }
 
+  // A disk that cannot be measured limits nothing. The owner's watch reports that error.
+  DiskRoom Room() const {
+    if (!disk_) return {};
+    const absl::StatusOr<FileSystem::Space> space = fs_.DiskSpace(dir_);
+    return space.ok() ? RoomOn(*space, *disk_) : DiskRoom();
+  }
+  bool HasCheckpoint() {
+    std::set<std::string> dirs;
+    {
+      MutexLock lock(mu_);
+      dirs.swap(checkpoints_);
+    }
+    std::erase_if(dirs, [&](const std::string& dir) { return !fs_.Exists(dir).value_or(true); });
+    MutexLock lock(mu_);
+    checkpoints_.merge(dirs);
+    return !checkpoints_.empty();
+  }
+  void ReclaimRegularly(Executor& thread) {
+    thread.PostAfter(kReclaimEvery, [this, &thread] {
+      Reclaim();
+      ReclaimRegularly(thread);
+    });
+  }
+  void Reclaim() {
+    reclaiming_ = true;
+    patience_->RunJob(
+        [this] {
+          while (!stopping_ && !flushes_->state().failing && reclaimer_->Step()) {
+          }
+        },
+        /*is_flush=*/false);
+    reclaiming_ = false;
+  }
+  // Waits only while a compaction can bring relief, so deletions always get through.
+  void AwaitCompaction() {
+    if (!reclaiming_.exchange(true)) reclaim_thread_->Post([this] { Reclaim(); });
+    const auto start = std::chrono::steady_clock::now();
+    for (auto waited = kStallStep; waited <= kMaxStall && level0_->crowded();
+         waited += kStallStep) {
+      if (!reclaiming_ && Property(rocksdb::DB::Properties::kNumRunningCompactions) == 0) break;
+      std::this_thread::sleep_for(kStallStep);
+      level0_->BeforeWrite();
+    }
+    metrics_->NoteStallSince(start);
+  }
+
   // For what waits in memory.
   bool HasRoom() const {
     auto space = fs_.DiskSpace(dir_);
@@ -340,7 +413,10 @@ class RocksEngine final : public storage::Engine {
   }
   // After a full disk RocksDB refuses writes until it is resumed. Not tried in vain: the flush
   // would only fail again. At the end nobody has time for it.
-  bool ResumeWhenThereIsRoom() { return !stopping_ && HasRoom() && flusher_->Resume().ok(); }
+  bool ResumeWhenThereIsRoom() {
+    return !stopping_ && HasRoom() &&
+           flusher_->Resume([this] { return reclaimer_->compacting(); }).ok();
+  }
 
   absl::Status CheckAlive() const {
     if (const rocksdb::Status broken = flushes_->state().broken; !broken.ok()) {
@@ -354,6 +430,8 @@ class RocksEngine final : public storage::Engine {
 
   FileSystem& fs_;
   const std::string dir_;
+  const std::optional<DiskLimits> disk_;
+  const SystemClock clock_;
   const std::shared_ptr<rocksdb::Env> env_;   // shared with copies
   const std::shared_ptr<Patience> patience_;  // shared with the environment; null: nothing waits
   rocksdb::Options options_;
@@ -362,14 +440,20 @@ class RocksEngine final : public storage::Engine {
   const std::shared_ptr<FlushTracker> flushes_ = std::make_shared<FlushTracker>();
   const std::shared_ptr<RangeDeletes> range_deletes_ = std::make_shared<RangeDeletes>();
   const std::shared_ptr<SizeBook> sizes_ = std::make_shared<SizeBook>();
+  const std::shared_ptr<DeadBytes> dead_ = std::make_shared<DeadBytes>();
+  const std::shared_ptr<TableCuts> cuts_ = std::make_shared<TableCuts>();
   rocksdb::WriteOptions write_options_;
-  BlobGarbage blob_garbage_;
+  Mutex mu_;
+  std::set<std::string> checkpoints_ ABSL_GUARDED_BY(mu_);  // directories that may still exist
+  std::atomic<bool> reclaiming_ = false;
   std::atomic<bool> stopping_ = false;
   std::atomic<uint64_t> range_deletes_written_ = 0;
   std::atomic<uint64_t> range_deletes_flushed_ = 0;  // of those written
   std::unique_ptr<rocksdb::DB> db_;
   std::optional<Flusher> flusher_;        // of db_, once that is open
   mutable std::optional<Level0> level0_;  // likewise
+  mutable std::optional<Reclaimer> reclaimer_;
+  std::unique_ptr<Executor> reclaim_thread_;  // null without disk_
 };
 
 }  // namespace
@@ -385,17 +469,18 @@ absl::StatusOr<std::unique_ptr<storage::Engine>> OpenRocksEngine(FileSystem& fs,
     rocks = FitToDisk(std::move(rocks), space->total_bytes);
   }
   return OpenRocksEngine(fs, dir, std::move(env), std::move(rocks), std::move(patience),
-                         options.metrics);
+                         options.metrics, options.disk);
 }
 
 absl::StatusOr<std::unique_ptr<storage::Engine>> OpenRocksEngine(
     FileSystem& fs, const std::string& dir, std::shared_ptr<rocksdb::Env> env,
-    rocksdb::Options options, std::shared_ptr<Patience> patience, obs::Registry* metrics) {
+    rocksdb::Options options, std::shared_ptr<Patience> patience, obs::Registry* metrics,
+    std::optional<DiskLimits> disk) {
   KDB_RETURN_IF_ERROR(CreateDirs(fs, dir));
-  options.table_properties_collector_factories.push_back(std::make_shared<ReclaimFactory>(fs, dir));
+  options.table_properties_collector_factories.push_back(NewTableSamplesFactory());
   options.table_properties_collector_factories.push_back(NewTableSizesFactory());
   auto engine = std::make_unique<RocksEngine>(fs, dir, std::move(env), std::move(options),
-                                              std::move(patience), metrics);
+                                              std::move(patience), metrics, disk);
   absl::Status status = CutTornManifest(fs, dir);
   if (status.ok()) status = engine->Open();
   const std::string context = fmt::format("cannot open the database in {}", dir);

@@ -15,16 +15,24 @@ namespace kdb::rocks {
 
 class ReadWatch;
 
+// The limits at which the engine's owner refuses writes.
+struct DiskLimits {
+  uint64_t full_percent = 90;  // from here on, space is reclaimed without a rest
+  uint64_t reserve_bytes = 0;  // compactions leave this much free, unless none would fit
+};
+
 struct Options {
   uint64_t block_cache_bytes = 128 << 20;
   uint64_t memtable_bytes = 64 << 20;
-  int background_jobs = 2;
+  unsigned cores = 1;  // compactions use up to half of them
+  DiskLimits disk = {};
   obs::Registry* metrics = nullptr;  // gets kdb_rocksdb_*, and outlives the engine; may be null
   ReadWatch* reads = nullptr;        // outlives the engine; may be null
 };
 
 // What the engine adds to the contract of storage::Engine:
 // - Destroying it does not flush: the owner flushes at a clean shutdown.
+// - A thread gives the space of dead records back (space/reclaimer.h).
 // - Write starts a flush by itself when 200 range deletions wait for one.
 // - What is read from files, by readers and by compactions, is checked: damage is DATA_LOSS, and
 //   IsDamage. A read that met it says so, and after a compaction did every Write and Flush.

@@ -3,8 +3,10 @@
 
 #include <string>
 
+#include "pkg/base/random.h"
 #include "pkg/env/file_system.h"
 #include "pkg/rocks/rocks_engine.h"
+#include "pkg/storage/overlay.h"
 #include "pkg/testing/temporary_directory.h"
 
 namespace kdb::rocks {
@@ -38,6 +40,45 @@ TEST(RocksIteratorTest, SeeksIntoADeletedRangePassItsRecordsOnce) {
   EXPECT_EQ(seek("e"), "end");
   EXPECT_EQ(seek("f"), "end");
   EXPECT_EQ(seek("a"), "a");
+}
+
+TEST(RocksIteratorTest, AnIteratorThatGivesUpHasMissedNoEarlierKey) {
+  const testing::TemporaryDirectory dir;
+  const auto fs = NewPosixFileSystem();
+  const auto engine = OpenRocksEngine(*fs, dir / "db", Options()).value();
+  Random random(1);
+  const auto change = [&](auto& writer) {
+    for (int i = 0; i < 400; ++i) {
+      const uint64_t n = 1000 + random.Next() % 1000;
+      random.OneIn(4) ? writer.Put(std::to_string(n), "") : writer.Delete(std::to_string(n));
+      if (random.OneIn(100)) writer.DeleteRange(std::to_string(n), std::to_string(n + 9));
+    }
+  };
+  std::unique_ptr<storage::Snapshot> snapshot;
+  for (int round = 0; round < 4; ++round) {
+    snapshot = engine->NewSnapshot();
+    const auto batch = engine->NewBatch();
+    change(*batch);
+    ASSERT_TRUE(engine->Write(*batch).ok());
+  }
+  storage::Overlay overlay(*snapshot);
+  change(overlay);
+  for (const storage::Reader* reader : {snapshot.get(), static_cast<storage::Reader*>(&overlay)}) {
+    int given_up = 0;
+    for (int from = 1000; from < 2000; ++from) {
+      const auto all = reader->NewIterator(std::to_string(from), {});
+      const auto some = reader->NewIterator(std::to_string(from), {});
+      some->LimitSkips(1 + from % 20);
+      for (all->SeekToFirst(), some->SeekToFirst(); some->Valid(); all->Next(), some->Next()) {
+        ASSERT_EQ(some->key(), all->key());
+      }
+      ASSERT_TRUE(some->status().ok());
+      if (!all->Valid()) continue;
+      ASSERT_LE(some->gave_up_at().value_or("no key"), all->key());
+      given_up += some->gave_up_at() > std::to_string(from) ? 1 : 0;
+    }
+    EXPECT_GT(given_up, 500);
+  }
 }
 
 }  // namespace

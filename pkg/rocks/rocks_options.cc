@@ -11,7 +11,7 @@
 #include <memory>
 
 #include "pkg/rocks/file_checksum.h"
-#include "pkg/rocks/level0.h"
+#include "pkg/rocks/space/level0.h"
 
 namespace kdb::rocks {
 namespace {
@@ -27,10 +27,14 @@ constexpr int kCacheShardBits = 4;
 constexpr uint64_t kFirstLevelBytes = 512 << 20;
 // Files of level 0 that may arrive while it is being compacted.
 constexpr int kFilesUntilSlowdown = 12, kFilesUntilStop = 28;
-constexpr double kMostBlobGarbage = 0.5;  // of a file; then it is rewritten
+constexpr uint64_t kTablesPerCompaction = 25;  // as in RocksDB
+// Blobs get this part of the block cache's memory, as a cache of their own. In a shared cache, each
+// value of several megabytes would evict all indexes and filters of a shard.
+constexpr uint64_t kBlobCacheDivisor = 8;
+constexpr int kIndexRestartInterval = 16;  // keys; RocksDB's 1 shares no prefixes
 constexpr int kBloomBitsPerKey = 10;
 constexpr double kMemtableFilterRatio = 0.02;  // of the memtable
-constexpr rlim_t kMostOpenFiles = 4000, kFewestOpenFiles = 100;
+constexpr rlim_t kMostOpenFiles = 16'000, kFewestOpenFiles = 100;
 constexpr rlim_t kOtherFiles = 512;  // the log's, and connections to other servers
 // Read as a whole at every start, and by who fetches a snapshot.
 constexpr uint64_t kMaxManifestBytes = 64 << 20;
@@ -67,9 +71,18 @@ size_t ReadaheadBytes(uint64_t block_cache_bytes) {
   return std::clamp<uint64_t>(block_cache_bytes / kMostBuffers, 4 * kBlockBytes, kLargestBuffer);
 }
 
+// A container sees all cores of its node, so the memory limits the number too.
+int Compactions(const Options& options) {
+  constexpr uint64_t kCachePerCompaction = 64 << 20, kMostCompactions = 4;
+  const uint64_t wanted =
+      std::min<uint64_t>(options.cores / 2, options.block_cache_bytes / kCachePerCompaction);
+  return static_cast<int>(std::clamp<uint64_t>(wanted, 1, kMostCompactions));
+}
+
 std::shared_ptr<rocksdb::TableFactory> TableFactory(const Options& options) {
   rocksdb::BlockBasedTableOptions table;
-  table.block_cache = rocksdb::NewLRUCache(options.block_cache_bytes, kCacheShardBits);
+  table.block_cache = rocksdb::NewLRUCache(
+      options.block_cache_bytes - options.block_cache_bytes / kBlobCacheDivisor, kCacheShardBits);
   table.format_version = kTableFormat;
   table.checksum = kTableChecksum;
   table.block_size = kBlockBytes;
@@ -79,6 +92,7 @@ std::shared_ptr<rocksdb::TableFactory> TableFactory(const Options& options) {
   // of a whole file may be larger than a shard of the cache, would not stay there, and be read
   // again by every Get.
   table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
+  table.index_block_restart_interval = kIndexRestartInterval;
   table.partition_filters = true;
   table.metadata_block_size = PartitionBytes(options.block_cache_bytes);
   table.cache_index_and_filter_blocks = true;
@@ -104,18 +118,23 @@ rocksdb::Options RocksOptions(const Options& options) {
   rocks.memtable_prefix_bloom_size_ratio = kMemtableFilterRatio;
   // No memtable_insert_with_hint_prefix_extractor, although batches are sorted: with it, range
   // deletions damage the memtable of RocksDB 7.8.
-  rocks.max_background_jobs = options.background_jobs;
+  rocks.max_background_flushes = 1;
+  rocks.max_background_compactions = Compactions(options);
+  rocks.max_compaction_bytes = kTablesPerCompaction * rocks.target_file_size_base;
   rocks.table_factory = TableFactory(options);
   rocks.compression = BestOf({rocksdb::kLZ4Compression, rocksdb::kSnappyCompression});
   // The first two are level 0 and the one that it is compacted into: most of what is written goes
   // there, and small databases have no other. The last is for all further ones.
   rocks.compression_per_level = {rocks.compression, rocks.compression,
                                  BestOf({rocksdb::kZSTD, rocks.compression})};
+  rocks.compression_opts.level = 1;
   rocks.enable_blob_files = true;
   rocks.min_blob_size = kMinBlobBytes;
   rocks.blob_compression_type = rocks.compression;
-  rocks.enable_blob_garbage_collection = false;  // blob_garbage.h
-  rocks.blob_garbage_collection_force_threshold = kMostBlobGarbage;
+  rocks.blob_file_size = rocks.target_file_size_base;
+  rocks.blob_cache =
+      rocksdb::NewLRUCache(options.block_cache_bytes / kBlobCacheDivisor, /*num_shard_bits=*/0);
+  rocks.enable_blob_garbage_collection = false;  // the Reclaimer turns it on for its own jobs
   rocks.level_compaction_dynamic_level_bytes = true;
   rocks.max_open_files = OpenFiles();
   rocks.max_manifest_file_size = kMaxManifestBytes;
@@ -137,15 +156,23 @@ rocksdb::Options RocksOptions(const Options& options) {
 }
 
 rocksdb::Options FitToDisk(rocksdb::Options options, uint64_t disk_bytes) {
-  constexpr uint64_t kLeastFileBytes = 256 << 10;
-  const uint64_t file_bytes = std::max(disk_bytes / 256, kLeastFileBytes);
-  if (file_bytes >= options.target_file_size_base) return options;
+  constexpr uint64_t kLeastFileBytes = 256 << 10, kMostFileBytes = 256 << 20;
   if (options.write_buffer_size <= Options().memtable_bytes) {  // a larger one was set on purpose
-    options.write_buffer_size = std::min<uint64_t>(options.write_buffer_size, file_bytes);
+    options.write_buffer_size =
+        std::min<uint64_t>(options.write_buffer_size, std::max(disk_bytes / 256, kLeastFileBytes));
   }
-  options.target_file_size_base = file_bytes;
-  options.max_bytes_for_level_base = Level0Policy::kUsualFiles * file_bytes;
-  options.max_compaction_bytes = 12 * file_bytes;
+  uint64_t& file_bytes = options.target_file_size_base;
+  if (disk_bytes / 512 < file_bytes) {
+    file_bytes = std::max(disk_bytes / 512, kLeastFileBytes);
+    options.max_bytes_for_level_base = Level0Policy::kUsualFiles * file_bytes;
+    options.max_compaction_bytes = 12 * file_bytes;
+  } else {
+    // A table's index and filter are built in memory, and the memtable follows the server's memory.
+    const uint64_t affordable = std::min<uint64_t>(4 * options.write_buffer_size, kMostFileBytes);
+    file_bytes = std::max(file_bytes, std::min(disk_bytes / 8192, affordable));
+    options.max_compaction_bytes = kTablesPerCompaction * file_bytes;
+  }
+  options.blob_file_size = file_bytes;
   return options;
 }
 

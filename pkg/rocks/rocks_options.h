@@ -5,6 +5,7 @@
 #include <rocksdb/options.h>
 
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "pkg/rocks/patience.h"
@@ -18,15 +19,16 @@ inline constexpr uint64_t kMinBlobBytes = 32 << 10;
 
 // But for the environment.
 rocksdb::Options RocksOptions(const Options& options);
-// A compaction needs room for its output beside its input. On a disk below 16 GiB, this shrinks
-// files and levels so that one takes about 6 % of the disk.
+// A compaction needs room for its output beside its input. On a disk below 32 GiB, this shrinks
+// files and levels so that one takes about 3 % of the disk. Above 512 GiB, files grow instead.
 rocksdb::Options FitToDisk(rocksdb::Options options, uint64_t disk_bytes);
 
 // As OpenRocksEngine of rocks_engine.h. `env` does its file operations on `fs`; shared with copies.
-// `patience` is that of its jobs; null: they have none.
+// `patience` is that of its jobs; null: they have none. Without `disk`, the engine ignores the free
+// space, and only RocksDB starts compactions. `disk` needs `patience`.
 absl::StatusOr<std::unique_ptr<storage::Engine>> OpenRocksEngine(
     FileSystem& fs, const std::string& dir, std::shared_ptr<rocksdb::Env> env,
     rocksdb::Options options, std::shared_ptr<Patience> patience = nullptr,
-    obs::Registry* metrics = nullptr);
+    obs::Registry* metrics = nullptr, std::optional<DiskLimits> disk = std::nullopt);
 
 }  // namespace kdb::rocks

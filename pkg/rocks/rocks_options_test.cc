@@ -24,5 +24,25 @@ TEST(RocksOptionsTest, ASmallCacheGetsSmallPartitions) {
   EXPECT_EQ(partition_kib(1024), 64U);
 }
 
+TEST(RocksOptionsTest, FilesFollowTheDisk) {
+  const auto file_mib = [](uint64_t disk_gib) {
+    return FitToDisk(RocksOptions({}), disk_gib << 30).blob_file_size >> 20;
+  };
+  EXPECT_EQ(file_mib(1), 2U);
+  EXPECT_EQ(file_mib(200), 64U);
+  EXPECT_EQ(file_mib(2048), 256U);
+  EXPECT_EQ(file_mib(8192), 256U);
+}
+
+TEST(RocksOptionsTest, CompactionsNeedCoresAndMemory) {
+  const auto compactions = [](uint64_t mib, unsigned cores) {
+    return RocksOptions({.block_cache_bytes = mib << 20, .cores = cores})
+        .max_background_compactions;
+  };
+  EXPECT_EQ(compactions(38, 64), 1);
+  EXPECT_EQ(compactions(1024, 4), 2);
+  EXPECT_EQ(compactions(1024, 64), 4);
+}
+
 }  // namespace
 }  // namespace kdb::rocks

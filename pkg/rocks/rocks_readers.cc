@@ -1,6 +1,10 @@
 #include "pkg/rocks/rocks_readers.h"
 
+#include <rocksdb/perf_context.h>
+
+#include <algorithm>
 #include <chrono>
+#include <optional>
 
 #include "pkg/rocks/env_adapter.h"
 #include "pkg/rocks/rocks_options.h"
@@ -11,36 +15,76 @@ namespace {
 
 std::string_view ToView(const rocksdb::Slice& slice) { return {slice.data(), slice.size()}; }
 
+// An iterator that passes this many more tombstones than records has its range compacted.
+constexpr uint64_t kTooManyTombstones = 10'000;
+
 class RocksIterator final : public storage::Iterator {
  public:
+  // `reclaimer` may be null.
   RocksIterator(rocksdb::DB& db, rocksdb::ReadOptions options, std::string_view lower,
-                std::string_view upper)
-      : lower_(lower), upper_(upper), lower_slice_(lower_), upper_slice_(upper_) {
-    if (!lower_.empty()) options.iterate_lower_bound = &lower_slice_;
-    if (!upper_.empty()) options.iterate_upper_bound = &upper_slice_;
-    it_.reset(db.NewIterator(options));
+                std::string_view upper, Reclaimer* reclaimer = nullptr)
+      : db_(db),
+        reclaimer_(reclaimer),
+        lower_(lower),
+        upper_(upper),
+        lower_slice_(lower_),
+        upper_slice_(upper_),
+        options_(std::move(options)) {
+    if (!lower_.empty()) options_.iterate_lower_bound = &lower_slice_;
+    if (!upper_.empty()) options_.iterate_upper_bound = &upper_slice_;
+    it_.reset(db.NewIterator(options_));
   }
 
   bool Valid() const override { return it_->Valid(); }
-  void SeekToFirst() override { Move().SeekToFirst(); }
+  void SeekToFirst() override {
+    Forward([&] { it_->SeekToFirst(); });
+  }
   void SeekToLast() override { Move().SeekToLast(); }
   // RocksDB steps one by one over records that are range-deleted or newer than the snapshot. A
   // caller that seeks once for each slot would pass the same ones every time, so a seek that cannot
   // move the iterator is left out.
   void Seek(std::string_view key) override {
     if (EndsHere(key)) return;
-    it_->Seek(ToSlice(key));
     sought_ = key;
+    Forward([&] { it_->Seek(sought_); });
     at_sought_ = true;
   }
   void SeekForPrev(std::string_view key) override { Move().SeekForPrev(ToSlice(key)); }
-  void Next() override { Move().Next(); }
+  void Next() override {
+    Forward([&] { it_->Next(); });
+  }
   void Prev() override { Move().Prev(); }
   std::string_view key() const override { return ToView(it_->key()); }
   std::string_view value() const override { return ToView(it_->value()); }
-  absl::Status status() const override { return FromRocks(it_->status()); }
+  absl::Status status() const override {
+    return gave_up_at_ ? absl::OkStatus() : FromRocks(it_->status());
+  }
+
+  void LimitSkips(size_t most) override {
+    if (options_.snapshot == nullptr) return;  // a new iterator would see another moment
+    options_.max_skippable_internal_keys = most;
+    it_.reset(db_.NewIterator(options_));
+  }
+  std::optional<std::string_view> gave_up_at() const override { return gave_up_at_; }
 
  private:
+  template <typename Step>
+  void Forward(Step step) {
+    const uint64_t& skipped = rocksdb::get_perf_context()->internal_delete_skipped_count;
+    const uint64_t before = skipped;
+    at_sought_ = false;
+    gave_up_at_.reset();
+    step();
+    if (options_.max_skippable_internal_keys > 0 && it_->status().IsIncomplete()) {
+      std::string reached;
+      if (!it_->GetProperty("rocksdb.iterator.internal-key", &reached).ok()) reached.clear();
+      gave_up_at_ = std::max(reached, lower_);
+    }
+    tombstones_ = std::max<uint64_t>(tombstones_ + skipped - before, 1) - 1;
+    if (tombstones_ < kTooManyTombstones || reclaimer_ == nullptr) return;
+    tombstones_ = 0;
+    reclaimer_->NoteTombstones(std::max(sought_, lower_), Valid() ? key() : upper_);
+  }
   rocksdb::Iterator& Move() {
     at_sought_ = false;
     return *it_;
@@ -51,11 +95,16 @@ class RocksIterator final : public storage::Iterator {
     return Valid() ? target <= key() : it_->status().ok();
   }
 
+  rocksdb::DB& db_;
+  Reclaimer* const reclaimer_;
   const std::string lower_;
   const std::string upper_;
   const rocksdb::Slice lower_slice_;
   const rocksdb::Slice upper_slice_;
+  rocksdb::ReadOptions options_;
   std::unique_ptr<rocksdb::Iterator> it_;
+  std::optional<std::string> gave_up_at_;
+  uint64_t tombstones_ = 0;
   std::string sought_;
   bool at_sought_ = false;  // the last move was a seek of sought_
 };
@@ -72,21 +121,24 @@ rocksdb::ReadOptions FromMemory() {
 absl::StatusOr<bool> GetFromMemory(rocksdb::DB& db, const rocksdb::ReadOptions& options,
                                    std::string_view key, std::string* value) {
   value->clear();
-  const rocksdb::Status status = db.Get(options, ToSlice(key), value);
+  rocksdb::PinnableSlice found(value);  // a cached blob is not copied
+  const rocksdb::Status status = db.Get(options, db.DefaultColumnFamily(), ToSlice(key), &found);
   if (status.IsNotFound()) return false;
   if (!status.ok()) return FromRocks(status);
   // If the key's table is not open, RocksDB says OK and leaves the value alone. A large value
   // counts as a miss even before it is flushed to a blob file.
-  if (value->empty() || value->size() >= kMinBlobBytes) {
+  if (found.empty() || found.size() >= kMinBlobBytes) {
     return absl::OutOfRangeError("not in memory");
   }
+  if (found.IsPinned()) value->assign(found.data(), found.size());
   return true;
 }
 
 class RocksSnapshot final : public storage::Reader {
  public:
-  RocksSnapshot(rocksdb::DB& db, const RangeDeletes& range_deletes, Level0& level0)
-      : db_(db), range_deletes_(range_deletes), level0_(level0) {
+  RocksSnapshot(rocksdb::DB& db, const RangeDeletes& range_deletes, Level0& level0,
+                Reclaimer& reclaimer)
+      : db_(db), range_deletes_(range_deletes), level0_(level0), reclaimer_(reclaimer) {
     options_.snapshot = db_.GetSnapshot();
   }
   ~RocksSnapshot() override { db_.ReleaseSnapshot(options_.snapshot); }
@@ -99,7 +151,7 @@ class RocksSnapshot final : public storage::Reader {
     const WithoutBlobs small;
     absl::StatusOr<bool> found = Get(key, value);
     if (!found.ok() || !*found || value->size() < kMinBlobBytes) return found;
-    // RocksDB has copied it from a memtable. The caller must not keep it while it waits for others.
+    // RocksDB has copied it from memory. The caller must not keep it while it waits for others.
     return absl::OutOfRangeError("a large value");
   }
   std::unique_ptr<storage::Iterator> NewIterator(std::string_view lower,
@@ -118,12 +170,13 @@ class RocksSnapshot final : public storage::Reader {
     rocksdb::ReadOptions options = options_;
     options.fill_cache = fill_cache;
     options.ignore_range_deletions = !range_deletes_.MayExist();
-    return std::make_unique<RocksIterator>(db_, options, lower, upper);
+    return std::make_unique<RocksIterator>(db_, options, lower, upper, &reclaimer_);
   }
 
   rocksdb::DB& db_;
   const RangeDeletes& range_deletes_;
   Level0& level0_;
+  Reclaimer& reclaimer_;
   rocksdb::ReadOptions options_;
 };
 
@@ -169,8 +222,8 @@ std::unique_ptr<storage::Iterator> NewRocksIterator(rocksdb::DB& db,
 
 std::unique_ptr<storage::Snapshot> NewRocksSnapshot(rocksdb::DB& db,
                                                     const RangeDeletes& range_deletes,
-                                                    Level0& level0) {
-  return std::make_unique<RocksSnapshot>(db, range_deletes, level0);
+                                                    Level0& level0, Reclaimer& reclaimer) {
+  return std::make_unique<RocksSnapshot>(db, range_deletes, level0, reclaimer);
 }
 
 std::unique_ptr<storage::Snapshot> NewRocksMemorySnapshot(rocksdb::DB& db, Level0& level0) {

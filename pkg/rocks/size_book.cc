@@ -8,11 +8,6 @@
 #include "pkg/rocks/old_table_sizes.h"
 
 namespace kdb::rocks {
-namespace {
-
-std::string NameOfTable(const std::string& path) { return path.substr(path.rfind('/') + 1); }
-
-}  // namespace
 
 void SizeBook::Load(const rocksdb::TablePropertiesCollection& tables) {
   for (const auto& [path, table] : tables) NoteTable(path, *table);
@@ -32,6 +27,34 @@ void SizeBook::OnTableFileCreated(const rocksdb::TableFileCreationInfo& info) {
 void SizeBook::OnTableFileDeleted(const rocksdb::TableFileDeletionInfo& info) {
   MutexLock lock(mu_);
   tables_.erase(NameOfTable(info.file_path));
+  live_parts_.erase(NameOfTable(info.file_path));
+}
+
+void SizeBook::NoteProbes(const std::string& name, const std::vector<Probe>& probes) {
+  constexpr ptrdiff_t kEnoughProbes = 4;
+  constexpr size_t kPooled = storage::kPartitions;
+  MutexLock lock(mu_);
+  const auto table = tables_.find(name);
+  if (table == tables_.end()) return;
+  storage::PartitionSet counted;  // NoteWrite has dropped the rows of emptied partitions
+  for (const SizeRow& row : table->second) counted.set(row.partition);
+  struct Sums {
+    double dead = 0, all = 0;
+  };
+  std::map<size_t, Sums> sums;
+  for (const Probe& probe : probes) {
+    if (!counted[probe.partition] || probe.bytes == 0) continue;
+    const bool own =
+        probe.partition >= storage::kSlotPartitions ||
+        std::ranges::count(probes, probe.partition, &Probe::partition) >= kEnoughProbes;
+    Sums& sum = sums[own ? probe.partition : kPooled];
+    sum.all += static_cast<double>(probe.bytes);
+    if (probe.dead) sum.dead += static_cast<double>(probe.bytes);
+  }
+  Live& live = live_parts_[name] = {};
+  for (const auto& [partition, sum] : sums) {
+    (partition == kPooled ? live.others : live.by_partition[partition]) = 1 - sum.dead / sum.all;
+  }
 }
 
 void SizeBook::OnFlushCompleted(rocksdb::DB* /*db*/, const rocksdb::FlushJobInfo& info) {
@@ -100,7 +123,12 @@ absl::StatusOr<storage::PartitionSizes> SizeBook::Sizes(rocksdb::DB& db) {
         complete = false;
         continue;
       }
-      for (const SizeRow& row : table->second) sizes[row.partition] += row.bytes;
+      const Live& live = live_parts_[name];
+      for (const SizeRow& row : table->second) {
+        const auto own = live.by_partition.find(row.partition);
+        const double part = own == live.by_partition.end() ? live.others : own->second;
+        sizes[row.partition] += static_cast<uint64_t>(static_cast<double>(row.bytes) * part);
+      }
     }
     for (const Unflushed& write : unflushed_) sizes[write.row.partition] += write.row.bytes;
   }

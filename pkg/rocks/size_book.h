@@ -1,4 +1,4 @@
-// Knows the bytes of each partition in a database's tables, blob files and memtables.
+// Estimates the live bytes of each partition in a database's tables, blob files and memtables.
 #pragma once
 
 #include <rocksdb/db.h>
@@ -21,10 +21,19 @@ namespace kdb::rocks {
 // Thread-safe; one thread writes to the database.
 class SizeBook final : public rocksdb::EventListener {
  public:
+  // A sample of a table (space/table_samples.h) that was looked up.
+  struct Probe {
+    size_t partition = 0;
+    uint64_t bytes = 0;
+    bool dead = false;
+  };
+
   // Takes the tables that exist when the database is opened.
   void Load(const rocksdb::TablePropertiesCollection& tables);
   // The write that ends at `sequence` has deleted the partitions `emptied`, and then added `rows`.
   void NoteWrite(uint64_t sequence, const storage::PartitionSet& emptied, const SizeRows& rows);
+  // Replaces what earlier probes told about the table with this file name.
+  void NoteProbes(const std::string& name, const std::vector<Probe>& probes);
   // Uses the disk only once, and only if tables of an earlier release exist.
   absl::StatusOr<storage::PartitionSizes> Sizes(rocksdb::DB& db);
 
@@ -38,6 +47,12 @@ class SizeBook final : public rocksdb::EventListener {
     SizeRow row;
   };
 
+  // The live parts of a table's rows.
+  struct Live {
+    std::map<size_t, double> by_partition;  // those with enough probes for a figure of their own
+    double others = 1;
+  };
+
   void NoteTable(const std::string& path, const rocksdb::TableProperties& table);
   absl::Status FollowFiles(rocksdb::DB& db);
   void NoteFlushedLocked(uint64_t sequence) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
@@ -45,6 +60,7 @@ class SizeBook final : public rocksdb::EventListener {
   Mutex mu_;
   // By file name. It also has the output of compactions under way, and tables that readers pin.
   std::map<std::string, SizeRows> tables_ ABSL_GUARDED_BY(mu_);
+  std::map<std::string, Live> live_parts_ ABSL_GUARDED_BY(mu_);
   bool has_old_tables_ ABSL_GUARDED_BY(mu_) = false;  // that have no estimate yet
   std::vector<std::string> live_ ABSL_GUARDED_BY(mu_);
   uint64_t live_version_ ABSL_GUARDED_BY(mu_) = UINT64_MAX;

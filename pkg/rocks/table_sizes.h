@@ -10,10 +10,13 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <vector>
 
 namespace kdb::rocks {
+
+inline std::string NameOfTable(const std::string& path) { return path.substr(path.rfind('/') + 1); }
 
 struct SizeRow {
   size_t partition = 0;  // as in pkg/storage/partition_sizes.h

@@ -37,6 +37,8 @@ class DeletedRanges::ShownKeys final : public Iterator {
   std::string_view key() const override { return base_->key(); }
   std::string_view value() const override { return base_->value(); }
   absl::Status status() const override { return base_->status(); }
+  void LimitSkips(size_t most) override { base_->LimitSkips(most); }
+  std::optional<std::string_view> gave_up_at() const override { return base_->gave_up_at(); }
 
  private:
   const Intervals::value_type* Hiding() const {

@@ -17,6 +17,7 @@ class MergedIterator final : public Iterator {
 
   // Where the base failed there may have been a key before the next change.
   bool Valid() const override {
+    if (gave_up_) return false;
     return on_over_ ? over_->Valid() && base_->status().ok() : base_->Valid();
   }
   void SeekToFirst() override {
@@ -44,6 +45,13 @@ class MergedIterator final : public Iterator {
   std::string_view key() const override { return current().key(); }
   std::string_view value() const override { return current().value(); }
   absl::Status status() const override { return base_->status(); }
+  void LimitSkips(size_t most) override {
+    most_skips_ = most;
+    base_->LimitSkips(most);
+  }
+  std::optional<std::string_view> gave_up_at() const override {
+    return gave_up_ ? over_->key() : base_->gave_up_at();
+  }
 
  private:
   const Iterator& current() const { return on_over_ ? *over_ : *base_; }
@@ -66,14 +74,18 @@ class MergedIterator final : public Iterator {
   // Passes over deletions and what they and other changes hide.
   void Settle(bool forward) {
     forward_ = forward;
-    for (; over_->Valid(); Step(*over_)) {
+    gave_up_ = false;
+    for (size_t skips = 0; over_->Valid(); Step(*over_)) {
       const bool hides = !over_->deleted() || !KDB_MUTANT(merge_drops_deletions);
       if (base_->Valid()) {
         const int order = over_->key().compare(base_->key());
         if (order == 0 && hides) Step(*base_);
         if (order != 0 && (order > 0) == forward) break;
+      } else if (const auto end = base_->gave_up_at(); end && over_->key() >= *end) {
+        break;
       }
-      if (over_->deleted()) continue;
+      if (over_->deleted() && ++skips <= most_skips_) continue;
+      gave_up_ = over_->deleted();
       on_over_ = true;
       return;
     }
@@ -85,6 +97,8 @@ class MergedIterator final : public Iterator {
   const std::unique_ptr<ChangeIterator> over_;
   bool forward_ = true;
   bool on_over_ = false;
+  size_t most_skips_ = SIZE_MAX;
+  bool gave_up_ = false;  // at a deletion of over_
 };
 
 }  // namespace

@@ -1,5 +1,8 @@
 #include "cmd/process/storage/storage_server.h"
 
+#include <algorithm>
+#include <thread>
+
 #include "cmd/process/disk/disk.h"
 #include "cmd/process/memory_watch.h"
 #include "cmd/process/process.h"
@@ -45,6 +48,13 @@ void AddSettings(const StorageProgram& program, config::Settings& s, LogSettings
   AddLogSettings(s, log);
 }
 
+// A full server accepts writes again only some way below its limit.
+rocks::Options WithLimits(rocks::Options engine, const raftnode::DiskLimits& disk) {
+  const uint64_t margin = std::min(disk.full_percent, raftnode::DiskWatch::kMarginPercent);
+  engine.disk = {.full_percent = disk.full_percent - margin, .reserve_bytes = disk.min_free_bytes};
+  return engine;
+}
+
 absl::Status Serve(const StorageProgram& program, const config::Settings& settings,
                    const LogSettings& log, const TlsSettings& tls) {
   member::ServerOptions& server = program.server;
@@ -70,18 +80,23 @@ absl::Status Serve(const StorageProgram& program, const config::Settings& settin
   KDB_ASSIGN_OR_RETURN(server.listen.tls, tls_files.ForCluster(tls, program.role));
   rocks::Options engine = program.rocks;
   engine.metrics = &metrics;
+  engine.cores = std::thread::hardware_concurrency();
   rocks::ReadWatch reads;
   engine.reads = &reads;
   server.member.raft.oldest_read = [&] { return reads.Oldest(clock.Monotonic()); };
-  const member::Environment env{
-      .fs = *fs,
-      .clock = clock,
-      .metrics = metrics,
-      .logger = logger,
-      .open_engine =
-          [&](const std::string& dir) { return rocks::OpenRocksEngine(*fs, dir, engine); },
-      .on_fatal = [&](const absl::Status& s) { Die(*logger, s); },
-      .seed = SystemSeed()};
+  const member::Environment env{.fs = *fs,
+                                .clock = clock,
+                                .metrics = metrics,
+                                .logger = logger,
+                                .open_engine =
+                                    [&](const std::string& dir) {
+                                      // The program lowers the limits for a small disk when it
+                                      // starts.
+                                      return rocks::OpenRocksEngine(
+                                          *fs, dir, WithLimits(engine, server.member.raft.disk));
+                                    },
+                                .on_fatal = [&](const absl::Status& s) { Die(*logger, s); },
+                                .seed = SystemSeed()};
   KDB_ASSIGN_OR_RETURN(auto running, program.start(env));
   logger->info("serving on {}, metrics on port {}", server.listen.address, running->admin_port());
   WaitForSignal(*logger);

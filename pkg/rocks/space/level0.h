@@ -1,17 +1,17 @@
 // Decides when level 0 is compacted. Keys are spread by their hash, so each such compaction
 // rewrites all of the next level, however little it adds. Writes want it seldom; reads want it
-// soon, because they probe every file of level 0.
+// soon, because they probe every file of level 0. Above all, the compaction must fit on the disk.
 #pragma once
 
 #include <rocksdb/db.h>
 
 #include <atomic>
 #include <cstdint>
-#include <functional>
 #include <memory>
 
 #include "pkg/base/executor.h"
 #include "pkg/base/mutex.h"
+#include "pkg/rocks/space/disk_room.h"
 
 namespace kdb::rocks {
 
@@ -20,7 +20,6 @@ class Level0Policy {
  public:
   static constexpr int kUsualFiles = 8;
   static constexpr int kMostFiles = 24;
-  static constexpr int kFilesCollecting = 4;
   // Compacting this much takes about as long as probing one file for a key.
   static constexpr uint64_t kBytesPerProbe = 16;
   static constexpr uint64_t kFewestProbes = 1 << 19;  // that are worth a compaction
@@ -30,15 +29,11 @@ class Level0Policy {
     uint64_t bytes = 0;       // of these files
     uint64_t next_bytes = 0;  // of the level that they would be merged with
   };
-  struct Needs {
-    bool short_of_room = false;
-    bool collects_blobs = false;  // blob_garbage.h
-  };
 
   explicit Level0Policy(int usual_files) : usual_files_(usual_files) {}
 
   // `reads`: since the last call.
-  int Trigger(const Shape& shape, const Needs& needs, uint64_t reads);
+  int Trigger(const Shape& shape, const DiskRoom& room, uint64_t reads);
 
  private:
   const int usual_files_;
@@ -46,36 +41,44 @@ class Level0Policy {
   uint64_t probes_ = 0;  // that a compaction would have saved, since the last one
 };
 
-// Keeps a database's options in line with a Level0Policy. Thread-safe.
+// Keeps a database's options in line with a Level0Policy. It also stops all automatic compactions
+// while the largest might not fit; the Reclaimer then runs smaller ones. Thread-safe.
 class Level0 {
  public:
-  // `db` outlives it. It was opened with a trigger of kMostFiles, so that a start does not compact
-  // what has gathered; the constructor sets the right one. `short_of_room` is thread-safe.
-  Level0(rocksdb::DB& db, int usual_files, std::function<bool()> short_of_room);
+  // `db` outlives it. It was opened with `options`, but without automatic compactions, so that none
+  // starts before the constructor has looked at the disk.
+  Level0(rocksdb::DB& db, const rocksdb::Options& options, MeasureRoom room);
 
   // Neither waits for a disk.
   void NoteGet() { NoteReads(1); }
   void NoteIterator() { NoteReads(kReadsPerIterator); }
   // A write may start a flush, and its file must not meet a trigger that was lowered for reads.
   void BeforeWrite();
-  void BeforeFlush(bool collects_blobs);
+  void Adjust();
+  bool automatic() const { return automatic_; }
+  // The compaction of level 0 would take over half of the room, so writes should wait for it.
+  bool crowded() const { return crowded_; }
 
  private:
   static constexpr uint64_t kReadsPerIterator = 8;  // no filter spares it the blocks of a file
   static constexpr uint64_t kAdjustEveryReads = 1 << 17;
 
   void NoteReads(uint64_t count);
-  void Adjust();
 
   rocksdb::DB& db_;
-  const std::function<bool()> short_of_room_;
-  std::atomic<bool> collects_blobs_ = false;
+  const MeasureRoom room_;
+  const bool may_compact_;
+  const uint64_t other_compactions_;  // bytes of those that can run beside the largest
   std::atomic<uint64_t> reads_ = 0;
 
   Mutex mu_;  // held while RocksDB records its options, so that the last decision stays in force
   Level0Policy policy_ ABSL_GUARDED_BY(mu_);
   uint64_t reads_counted_ ABSL_GUARDED_BY(mu_) = 0;
-  std::atomic<int> trigger_ = Level0Policy::kMostFiles;  // changed under mu_
+  // These change under mu_.
+  std::atomic<int> trigger_ = 0;
+  std::atomic<bool> automatic_ = false;
+  std::atomic<bool> crowded_ = false;
+  std::atomic<uint64_t> version_ = 0;  // of the set of files at the last Adjust
 
   const std::unique_ptr<Executor> thread_ = NewThreadExecutor("level0");  // last: it ends first
 };

@@ -1,4 +1,4 @@
-#include "pkg/rocks/level0.h"
+#include "pkg/rocks/space/level0.h"
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
@@ -14,10 +14,10 @@ namespace {
 class Level0PolicyTest : public ::testing::Test {
  protected:
   // Files of 10 MB over a level of `next_mb`.
-  int Trigger(int files, uint64_t next_mb, uint64_t reads = 0, Level0Policy::Needs needs = {}) {
+  int Trigger(int files, uint64_t next_mb, uint64_t reads = 0, DiskRoom room = {}) {
     const uint64_t bytes = static_cast<uint64_t>(files) * 10'000'000;
     return policy_.Trigger({.files = files, .bytes = bytes, .next_bytes = next_mb * 1'000'000},
-                           needs, reads);
+                           room, reads);
   }
 
   Level0Policy policy_{Level0Policy::kUsualFiles};
@@ -32,9 +32,9 @@ TEST_F(Level0PolicyTest, MoreFilesGatherOverALargerLevel) {
 }
 
 TEST_F(Level0PolicyTest, RoomComesFirst) {
-  EXPECT_EQ(Trigger(3, 5000, 0, {.short_of_room = true}), 8);
-  EXPECT_EQ(Trigger(3, 5000, 0, {.collects_blobs = true}), 4);
-  EXPECT_EQ(Trigger(3, 100, 1'000'000'000, {.short_of_room = true}), 8);
+  EXPECT_EQ(Trigger(3, 5000, 0, {.pressure = DiskRoom::Pressure::kShort}), 8);
+  EXPECT_EQ(Trigger(3, 5000, 0, {.bytes = 15'000'000'000}), 4);
+  EXPECT_EQ(Trigger(3, 100, 1'000'000'000, {.pressure = DiskRoom::Pressure::kShort}), 8);
 }
 
 // 160 MB are worth 10,000,000 probes, and each read makes four too many.

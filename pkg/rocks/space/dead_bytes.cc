@@ -1,0 +1,145 @@
+#include "pkg/rocks/space/dead_bytes.h"
+
+#include <rocksdb/utilities/debug.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "pkg/base/status.h"
+#include "pkg/rocks/env_adapter.h"
+
+namespace kdb::rocks {
+namespace {
+
+// Returns the nearest table above `owner` that may hold the record or range deletion which hides
+// the sample, or else `owner`. Null: that record is still in memory.
+Table* HiderOf(const Sample& sample, uint64_t hidden_at, Table& owner, Layout& layout) {
+  if (sample.kind == Sample::Kind::kTombstone) return &owner;
+  const auto may_hide = [&](const Table& table) {
+    return table.first <= sample.key && sample.key <= table.last &&
+           (hidden_at == 0 ? table.has_ranges : table.last_sequence >= hidden_at);
+  };
+  for (size_t level = owner.level; level-- > 1;) {
+    std::vector<Table>& tables = layout.levels[level];
+    const auto after = std::ranges::upper_bound(tables, sample.key, {}, &Table::first);
+    if (after != tables.begin() && may_hide(after[-1])) return &after[-1];
+  }
+  std::vector<Table>& top = layout.levels[0];
+  for (size_t i = owner.level == 0 ? static_cast<size_t>(&owner - top.data()) : top.size();
+       i-- > 0;) {
+    if (may_hide(top[i])) return &top[i];
+  }
+  return may_hide(owner) ? &owner : nullptr;
+}
+
+void Credit(const Sample& sample, uint64_t hidden_at, Table& owner, Layout& layout) {
+  Table* hider = HiderOf(sample, hidden_at, owner, layout);
+  if (hider == nullptr) return;
+  hider->hides += sample.bytes;
+  if (sample.kind == Sample::Kind::kRecord && owner.level <= layout.Below(hider->level)) {
+    hider->drops += sample.bytes;
+  }
+}
+
+}  // namespace
+
+void DeadBytes::Load(const rocksdb::TablePropertiesCollection& tables) {
+  for (const auto& [path, table] : tables) Note(path, *table);
+}
+
+void DeadBytes::OnTableFileCreated(const rocksdb::TableFileCreationInfo& info) {
+  if (info.status.ok() && info.file_size > 0) Note(info.file_path, info.table_properties);
+}
+
+void DeadBytes::OnTableFileDeleted(const rocksdb::TableFileDeletionInfo& info) {
+  MutexLock lock(mu_);
+  tables_.erase(NameOfTable(info.file_path));
+}
+
+void DeadBytes::Note(const std::string& path, const rocksdb::TableProperties& table) {
+  auto known = std::make_shared<Known>();
+  if (std::optional<std::vector<Sample>> samples = SamplesOfTable(table)) {
+    known->sampled = true;
+    known->samples = *std::move(samples);
+  }
+  known->has_ranges = table.num_range_deletions > 0;
+  known->tombstones = table.num_deletions;
+  for (const Sample& sample : known->samples) {
+    const bool is_tombstone = sample.kind == Sample::Kind::kTombstone;
+    known->hidden_at.push_back(is_tombstone ? std::optional(sample.sequence) : std::nullopt);
+  }
+  MutexLock lock(mu_);
+  tables_[NameOfTable(path)] = std::move(known);
+}
+
+std::shared_ptr<DeadBytes::Known> DeadBytes::Find(const Table& table) const {
+  MutexLock lock(mu_);
+  const auto known = tables_.find(table.name);
+  return known == tables_.end() ? nullptr : known->second;
+}
+
+// A block that cannot be read looks like a range deletion, so such samples are looked up again.
+absl::Status DeadBytes::LookUp(rocksdb::DB& db, Known& known) {
+  std::vector<rocksdb::KeyVersion> newest;
+  for (size_t i = 0; i < known.samples.size(); ++i) {
+    const Sample& sample = known.samples[i];
+    std::optional<uint64_t>& hidden_at = known.hidden_at[i];
+    if (sample.key.empty() || hidden_at.value_or(0) > 0) continue;
+    const rocksdb::Slice key(sample.key);
+    KDB_RETURN_IF_ERROR(FromRocks(rocksdb::GetAllKeyVersions(&db, key, key, 1, &newest)));
+    hidden_at = newest.empty() ? 0 : newest[0].sequence;
+    if (!newest.empty() && newest[0].sequence <= sample.sequence) hidden_at.reset();
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<size_t> DeadBytes::Survey(rocksdb::DB& db, const Layout& layout, size_t most,
+                                         SizeBook& sizes) {
+  const uint64_t sequence = db.GetLatestSequenceNumber();
+  std::multimap<uint64_t, std::pair<const Table*, std::shared_ptr<Known>>> stale;
+  for (const std::vector<Table>& level : layout.levels) {
+    for (const Table& table : level) {
+      const std::shared_ptr<Known> known = Find(table);
+      if (known == nullptr || known->surveyed_at == sequence) continue;
+      // A new table waits its turn, or a stream of new tables would starve the old ones.
+      if (known->surveyed_at == 0) known->surveyed_at = sequence - 1;
+      stale.emplace(known->surveyed_at, std::pair(&table, known));
+    }
+  }
+  for (; most > 0 && !stale.empty(); --most, stale.erase(stale.begin())) {
+    const auto& [table, known] = stale.begin()->second;
+    known->surveyed_at = sequence;
+    KDB_RETURN_IF_ERROR(LookUp(db, *known));
+    std::vector<SizeBook::Probe> probes;
+    for (size_t i = 0; i < known->samples.size(); ++i) {
+      const Sample& sample = known->samples[i];
+      probes.push_back(
+          {storage::PartitionOfRecord(sample.key), sample.bytes, known->hidden_at[i].has_value()});
+    }
+    sizes.NoteProbes(table->name, probes);
+  }
+  return stale.size();
+}
+
+// Goes from the newest table to the oldest, so that `has_ranges` of all possible hiders is set.
+uint64_t DeadBytes::Annotate(Layout& layout, uint64_t horizon) const {
+  uint64_t dead = 0;
+  for (std::vector<Table>& level : layout.levels) {
+    for (Table& table : level) {
+      const std::shared_ptr<const Known> known = Find(table);
+      if (known == nullptr) continue;
+      table.sampled = known->sampled;
+      table.has_ranges = known->has_ranges && table.last_sequence <= horizon;
+      table.tombstones = known->tombstones;
+      for (size_t i = 0; i < known->samples.size(); ++i) {
+        const std::optional<uint64_t> hidden_at = known->hidden_at[i];
+        if (!hidden_at) continue;
+        dead += known->samples[i].bytes;
+        if (*hidden_at <= horizon) Credit(known->samples[i], *hidden_at, table, layout);
+      }
+    }
+  }
+  return dead;
+}
+
+}  // namespace kdb::rocks

@@ -1,0 +1,154 @@
+#include "pkg/rocks/space/reclaimer.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <vector>
+
+#include "pkg/base/status.h"
+#include "pkg/rocks/env_adapter.h"
+
+namespace kdb::rocks {
+namespace {
+
+constexpr size_t kTablesPerSurvey = 8;
+constexpr std::chrono::seconds kPauseAfterError{10};
+// Percent of one thread's time, by DiskRoom::Pressure.
+constexpr int kSurveyShare[] = {1, 10, 100};
+constexpr int kMergeShare[] = {10, 50, 100};
+// Rests shorter than this are saved up, because Step is called only about once a second.
+constexpr std::chrono::seconds kShortestRest{1};
+
+uint64_t PropertyOf(rocksdb::DB& db, const std::string& name) {
+  uint64_t value = 0;
+  db.GetIntProperty(name, &value);
+  return value;
+}
+
+// Compactions move the values out of this fraction of the blob files, oldest first.
+void CollectBlobs(rocksdb::DB& db, double fraction) {
+  // The options take effect even if the file that records them cannot be written.
+  db.SetOptions({{"enable_blob_garbage_collection", fraction > 0 ? "true" : "false"},
+                 {"blob_garbage_collection_age_cutoff", fmt::format("{:.9f}", fraction)}})
+      .PermitUncheckedError();
+}
+
+}  // namespace
+
+bool Reclaimer::Pace::MayWork(Clock::Duration now, int percent) {
+  const Clock::Duration earned = (now - std::exchange(at, now)) * percent / 100;
+  const Clock::Duration most = Clock::Duration(kShortestRest) * percent / 100;
+  balance = percent == 100 ? most : std::min(balance + earned, most);
+  return balance >= Clock::Duration(0);
+}
+
+Reclaimer::Reclaimer(Parts parts)
+    : parts_(std::move(parts)),
+      table_bytes_(parts_.db.GetOptions().target_file_size_base),
+      planner_({table_bytes_, parts_.db.GetOptions().max_bytes_for_level_base}),
+      surveying_{.at = parts_.clock.Monotonic()},
+      merging_(surveying_) {}
+
+void Reclaimer::NoteTombstones(std::string_view first, std::string_view last) {
+  MutexLock lock(mu_);
+  tombstones_.emplace(first, last);
+}
+
+bool Reclaimer::Step() {
+  parts_.level0.Adjust();  // another program may have filled or freed the disk
+  if (parts_.clock.Monotonic() < retry_at_) return false;
+  const absl::StatusOr<bool> more = Work();
+  if (more.ok()) return *more;
+  parts_.metrics.NoteReclaimError();
+  rocksdb::Warn(parts_.db.GetDBOptions().info_log, "cannot reclaim space: %s",
+                more.status().ToString().c_str());
+  retry_at_ = parts_.clock.Monotonic() + kPauseAfterError;
+  return false;
+}
+
+absl::StatusOr<bool> Reclaimer::Work() {
+  const Clock::Duration start = parts_.clock.Monotonic();
+  const DiskRoom room = parts_.room();
+  const auto pressure = static_cast<size_t>(room.pressure);
+  const bool automatic = parts_.level0.automatic();
+  const uint64_t horizon = Horizon(room.pressure);
+  TakeRequests();
+  Layout layout = Layout::Of(parts_.db);
+  size_t unsurveyed = 0;
+  if (surveying_.MayWork(start, kSurveyShare[pressure])) {
+    KDB_ASSIGN_OR_RETURN(unsurveyed,
+                         parts_.dead.Survey(parts_.db, layout, kTablesPerSurvey, parts_.sizes));
+    surveying_.balance -= parts_.clock.Monotonic() - start;
+  }
+  uint64_t dead = parts_.dead.Annotate(layout, horizon);
+  for (const BlobFile& file : layout.blobs) dead += file.garbage;
+  const size_t queued = planner_.Queued(layout);
+  parts_.metrics.SetSpace(dead, queued);
+
+  // Without automatic compactions there is room for only one at a time.
+  if (!automatic && PropertyOf(parts_.db, rocksdb::DB::Properties::kNumRunningCompactions) > 0) {
+    return unsurveyed > 0;
+  }
+  const Clock::Duration planned = parts_.clock.Monotonic();
+  // A state that is mostly dead would make the disk short of room before long.
+  const int share = kMergeShare[std::max<size_t>(pressure, dead > layout.bytes() / 2 ? 1 : 0)];
+  const bool rests = !merging_.MayWork(planned, queued > 0 ? 100 : share);
+  const std::optional<Planner::Job> job = planner_.Next(
+      layout,
+      {.room = room, .automatic = automatic, .urgent_only = rests || parts_.has_checkpoint()});
+  if (!job) return unsurveyed > 0;
+  absl::StatusOr<bool> ran = Run(*job, layout.blobs.size());
+  if (!rests) merging_.balance -= parts_.clock.Monotonic() - planned;
+  return ran;
+}
+
+void Reclaimer::TakeRequests() {
+  if (queue_all_.exchange(false)) planner_.QueueAll(Layout::Of(parts_.db));
+  MutexLock lock(mu_);
+  if (auto range = std::exchange(tombstones_, std::nullopt)) {
+    planner_.NoteTombstones(*std::move(range));
+  }
+}
+
+uint64_t Reclaimer::Horizon(DiskRoom::Pressure pressure) {
+  using Names = rocksdb::DB::Properties;
+  const Clock::Duration now = parts_.clock.Monotonic();
+  uint64_t horizon = parts_.db.GetLatestSequenceNumber();
+  if (sequences_.empty() || sequences_.back().second != horizon) {
+    sequences_.emplace_back(now, horizon);
+  }
+  for (; !sequences_.empty() && now - sequences_.front().first >= kGrace; sequences_.pop_front()) {
+    past_grace_ = sequences_.front().second;
+  }
+  if (pressure == DiskRoom::Pressure::kNone) horizon = past_grace_;
+  if (PropertyOf(parts_.db, Names::kNumSnapshots) == 0) return horizon;
+  return std::min(horizon, PropertyOf(parts_.db, Names::kOldestSnapshotSequence));
+}
+
+absl::StatusOr<bool> Reclaimer::Run(const Planner::Job& job, size_t all_blob_files) {
+  std::vector<std::string> inputs, outputs;
+  for (const Table& table : job.merge.upper) inputs.push_back(table.name);
+  rocksdb::CompactionOptions options;
+  options.compression = rocksdb::kDisableCompressionOption;  // means: that of the level
+  options.output_file_size_limit = table_bytes_;
+  parts_.cuts.Set(job.cuts);
+  if (job.blob_files > 0) {
+    const double files = static_cast<double>(job.blob_files) + 0.5;  // RocksDB rounds down
+    CollectBlobs(parts_.db, std::min(files / static_cast<double>(all_blob_files), 1.0));
+  }
+  compacting_ = true;
+  const rocksdb::Status status =
+      parts_.db.CompactFiles(options, inputs, static_cast<int>(job.merge.level), -1, &outputs);
+  compacting_ = false;
+  if (job.blob_files > 0) CollectBlobs(parts_.db, 0);
+  // An automatic compaction has taken or replaced an input since the plan was made.
+  if (status.IsAborted() || status.IsInvalidArgument()) return false;
+  if (status.IsShutdownInProgress()) return false;
+  KDB_RETURN_IF_ERROR(FromRocks(status));
+  if (job.splits) {
+    for (const std::string& path : outputs) planner_.NoteSplit(NameOfTable(path));
+  }
+  return true;
+}
+
+}  // namespace kdb::rocks

@@ -1,0 +1,229 @@
+#include "pkg/rocks/space/reclaimer.h"
+
+#include <fmt/format.h>
+#include <gtest/gtest.h>
+
+#include <map>
+
+#include "pkg/base/random.h"
+#include "pkg/rocks/env_adapter.h"
+#include "pkg/rocks/rocks_options.h"
+#include "pkg/rocks/rocks_readers.h"
+#include "pkg/testing/disk/memory_file_system.h"
+#include "pkg/testing/manual.h"
+
+namespace kdb::rocks {
+namespace {
+
+// RocksDB starts no compaction here, so all work happens within Settle.
+class ReclaimerTest : public ::testing::Test {
+ protected:
+  static constexpr size_t kSmall = 500, kLarge = 40'000;
+
+  ReclaimerTest() {
+    fs_.SetCapacity(1 << 30);
+    Open(/*with_samples=*/true);
+  }
+
+  void Open(bool with_samples) {
+    reclaimer_.reset();
+    level0_.reset();
+    db_.reset();
+    rocksdb::Options options = RocksOptions({.block_cache_bytes = 1 << 20});
+    options.env = env_.get();
+    options.info_log_level = rocksdb::WARN_LEVEL;
+    options.max_manifest_file_size = options.target_file_size_base = 32 << 10;
+    options.blob_file_size = options.max_bytes_for_level_base = 128 << 10;
+    options.disable_auto_compactions = true;
+    options.listeners = {dead_, sizes_};
+    options.sst_partitioner_factory = cuts_;
+    options.table_properties_collector_factories = {NewTableSizesFactory()};
+    if (with_samples)
+      options.table_properties_collector_factories.push_back(NewTableSamplesFactory());
+    rocksdb::DB* db = nullptr;
+    ASSERT_TRUE(rocksdb::DB::Open(options, "/db", &db).ok());
+    db_.reset(db);
+    const MeasureRoom room = [this] { return RoomOn(*fs_.DiskSpace("/db"), {.full_percent = 50}); };
+    level0_.emplace(*db, options, room);
+    reclaimer_.emplace(Reclaimer::Parts{*db, *dead_, *sizes_, *cuts_, *level0_, metrics_, clock_,
+                                        room, [this] { return has_checkpoint_; }});
+    unlogged_.disableWAL = true;
+  }
+  // Spreads consecutive numbers over the partition.
+  static std::string Key(int i, size_t partition = 0) {
+    return fmt::format("{}{:05}", storage::RangeOfPartition(partition).first, i * 7919 % 100'003);
+  }
+  void Put(const std::string& key, size_t bytes) {
+    std::string& value = model_[key] = std::string(bytes, 0);
+    for (char& c : value) c = static_cast<char>(random_.Next());
+    ASSERT_TRUE(db_->Put(unlogged_, key, value).ok());
+  }
+  void Delete(const std::string& key) {
+    model_.erase(key);
+    ASSERT_TRUE(db_->Delete(unlogged_, key).ok());
+  }
+  void Settle() {
+    ASSERT_TRUE(db_->Flush({}).ok());
+    ASSERT_TRUE(db_->PauseBackgroundWork().ok() && db_->ContinueBackgroundWork().ok());
+    for (int steps = 0; reclaimer_->Step(); ++steps) ASSERT_LT(steps, 20'000);
+    ASSERT_EQ(registry_.AddCounter("kdb_rocksdb_reclaim_errors_total", "").Value(), 0);
+  }
+  void SettleAfterGrace() {
+    Settle();
+    clock_.now += Reclaimer::kGrace;
+    Settle();
+  }
+  // 2 MB of small values. Every 50th key has a large one: 3.2 MB.
+  void LoadMixed() {
+    for (int i = 0; i < 4000; ++i) Put(Key(i), i % 50 == 0 ? kLarge : kSmall);
+    Settle();
+    reclaimer_->QueueAll();
+    Settle();
+  }
+  void LeaveFree(uint64_t bytes) {
+    const FileSystem::Space space = *fs_.DiskSpace("/db");
+    fs_.SetCapacity(space.total_bytes - space.available_bytes + bytes);
+  }
+  double Metric(const std::string& name) {
+    return registry_.AddGauge("kdb_rocksdb_" + name, "").Value();
+  }
+  double Stored() { return static_cast<double>(Layout::Of(*db_).bytes()); }
+  void TearDown() override {
+    std::map<std::string, std::string> found;
+    const auto it = NewRocksIterator(*db_, {}, {}, {});
+    for (it->SeekToFirst(); it->Valid(); it->Next()) found.emplace(it->key(), it->value());
+    EXPECT_TRUE(found == model_) << it->status();
+  }
+
+  Random random_{7};
+  testing::ManualClock clock_;
+  MemoryFileSystem fs_;
+  const std::unique_ptr<rocksdb::Env> env_ =
+      rocksdb::NewCompositeEnv(std::make_shared<EnvAdapter>(fs_));
+  obs::Registry registry_;
+  EngineMetrics metrics_{&registry_};
+  const std::shared_ptr<DeadBytes> dead_ = std::make_shared<DeadBytes>();
+  const std::shared_ptr<SizeBook> sizes_ = std::make_shared<SizeBook>();
+  const std::shared_ptr<TableCuts> cuts_ = std::make_shared<TableCuts>();
+  rocksdb::WriteOptions unlogged_;
+  std::map<std::string, std::string> model_;
+  bool has_checkpoint_ = false;
+  std::unique_ptr<rocksdb::DB> db_;
+  std::optional<Level0> level0_;
+  std::optional<Reclaimer> reclaimer_;
+};
+
+TEST_F(ReclaimerTest, AFewTombstonesOfLargeValuesFreeTheirSpaceAfterTheGrace) {
+  LoadMixed();
+  EXPECT_EQ(Metric("dead_bytes"), 0);
+  for (int i = 0; i < 4000; i += 50) Delete(Key(i));
+  Settle();
+  EXPECT_NEAR(Metric("dead_bytes"), 3.2e6, 0.1e6);
+  SettleAfterGrace();
+  EXPECT_LT(Stored(), 3.4e6);
+}
+
+TEST_F(ReclaimerTest, LittleDeadDataStaysUntilItIsQueued) {
+  LoadMixed();
+  const double before = Stored();
+  for (int i = 0; i < 400; ++i) Delete(Key(i));
+  SettleAfterGrace();
+  EXPECT_GE(Stored(), before);
+  reclaimer_->QueueAll();
+  Settle();
+  EXPECT_LT(Stored(), 0.92 * before);
+  EXPECT_EQ(Metric("dead_bytes"), 0);
+  EXPECT_EQ(Metric("reclaim_queued_tables"), 0);
+}
+
+TEST_F(ReclaimerTest, AFullDiskIsFreedInPiecesThatFit) {
+  LoadMixed();
+  const double before = Stored();
+  LeaveFree(400'000);
+  for (int i = 0; i < 4000; i += 100) Delete(Key(i));
+  Settle();
+  EXPECT_LT(Stored(), before - 1.4e6);
+}
+
+TEST_F(ReclaimerTest, AFullDiskRewritesTablesWithoutSamples) {
+  Open(/*with_samples=*/false);
+  LoadMixed();
+  for (int i = 0; i < 4000; i += 50) Delete(Key(i));
+  Settle();
+  Open(/*with_samples=*/true);
+  LeaveFree(400'000);
+  Settle();
+  EXPECT_LT(Stored(), 3.4e6);
+}
+
+TEST_F(ReclaimerTest, ADeletedRangeNeedsNoRoom) {
+  LoadMixed();
+  LeaveFree(100'000);
+  ASSERT_TRUE(db_->DeleteRange(unlogged_, db_->DefaultColumnFamily(), Key(0), "z").ok());
+  model_.clear();
+  Settle();
+  EXPECT_EQ(Stored(), 0);
+}
+
+TEST_F(ReclaimerTest, ASnapshotOrACheckpointMakesItWait) {
+  LoadMixed();
+  LeaveFree(400'000);
+  const rocksdb::Snapshot* snapshot = db_->GetSnapshot();
+  for (int i = 0; i < 4000; i += 50) Delete(Key(i));
+  Settle();
+  has_checkpoint_ = true;
+  db_->ReleaseSnapshot(snapshot);
+  Settle();
+  EXPECT_EQ(Layout::Of(*db_).levels[0].size(), 1U);
+  has_checkpoint_ = false;
+  Settle();
+  EXPECT_LT(Stored(), 3.4e6);
+}
+
+TEST_F(ReclaimerTest, AReadThatPassesManyTombstonesHasThemDropped) {
+  for (int i = 0; i < 11'000; ++i) Delete(Key(i));
+  SettleAfterGrace();
+  ASSERT_GT(Stored(), 0);
+  const RangeDeletes none;
+  NewRocksSnapshot(*db_, none, *level0_, *reclaimer_)->NewIterator({}, {})->SeekToFirst();
+  Settle();
+  EXPECT_EQ(Stored(), 0);
+}
+
+TEST_F(ReclaimerTest, SizesLeaveDeadRecordsOut) {
+  const size_t cache = storage::PartitionAt(128, 2);
+  for (int i = 0; i < 1000; ++i) {
+    for (const size_t partition : {size_t{5}, cache}) Put(Key(i, partition), kSmall);
+  }
+  Settle();
+  for (int i = 0; i < 900; ++i) Delete(Key(i, cache));
+  Settle();
+  EXPECT_GT(sizes_->Sizes(*db_).value()[5], 450'000U);
+  EXPECT_LT(sizes_->Sizes(*db_).value()[cache], 200'000U);
+}
+
+TEST_F(ReclaimerTest, ChurnOnAFullDiskLosesNothingAndNeverRunsOutOfRoom) {
+  LoadMixed();
+  LeaveFree(800'000);
+  for (int round = 0; round < 20 && !HasFailure(); ++round) {
+    for (int n = 0; n < 100; ++n) {
+      const auto i = static_cast<int>(random_.Next() % 4000);
+      random_.OneIn(5) ? Delete(Key(i)) : Put(Key(i), i % 50 == 0 ? kLarge : kSmall);
+    }
+    Settle();
+  }
+}
+
+TEST(PlannerTest, ManySmallBlobFilesAreMerged) {
+  Layout layout{.levels = {{}, {{.level = 1, .bytes = 1 << 20, .oldest_blob = 1}}}};
+  Planner planner({.table = 64 << 20, .base_level = 512 << 20});
+  const auto grow_to = [&](size_t files) {
+    while (layout.blobs.size() < files) layout.blobs.push_back({layout.blobs.size() + 1, 50'000});
+    return planner.Next(layout, {}).value_or(Planner::Job()).blob_files;
+  };
+  EXPECT_EQ(grow_to(4000), 0U);
+  EXPECT_EQ(grow_to(4005), 4005U);
+}
+
+}  // namespace
+}  // namespace kdb::rocks
