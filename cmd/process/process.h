@@ -34,9 +34,9 @@ obs::Registry NewRegistry();
 // listen, max-connections and preface-timeout: a server's port of gRPC and frames.
 void AddPortSettings(config::Settings& settings, rpc::ServerOptions* port);
 
-// Descriptors that a server needs beside its clients': RocksDB's tables (4,000), the log's
-// segments, connections to others.
-inline constexpr uint64_t kStorageDescriptors = 5'120;
+// Descriptors that a server needs beside its clients': RocksDB's tables (16,000), the log's
+// segments (2,048), connections to others.
+inline constexpr uint64_t kStorageDescriptors = 19'000;
 inline constexpr uint64_t kProxyDescriptors = 512;
 
 // Raises the limit of open descriptors as far as it may be raised, and lowers *connections, the

@@ -58,6 +58,33 @@ TEST_F(ReclaimTest, TheRoomOfKeysIsGivenBackOnADiskThatFillsUp) {
   ExpectReclaimed();
 }
 
+TEST(ReclaimRangeTest, TheLowestKeysGoWithoutARewriteOfTheOthers) {
+  MemoryFileSystem fs;
+  fs.SetCapacity(64 << 20);
+  Random random(1);
+  const auto engine = *OpenRocksEngine(fs, "/db", {.block_cache_bytes = 1 << 20});
+  auto batch = engine->NewBatch();
+  for (int i = 0; i < 900; ++i) {
+    std::string value(10'000, 0);
+    for (char& c : value) c = static_cast<char>(random.Next());
+    batch->Put(fmt::format("key{:03}", i), value);
+    ASSERT_TRUE(engine->Write(*batch).ok());
+    batch->Clear();
+  }
+  ASSERT_TRUE(engine->Flush().ok());
+  fs.SetCapacity(11'000'000);
+  batch->DeleteRange("a", "key4");
+  batch->Put("z", "");
+  ASSERT_TRUE(engine->Write(*batch).ok() && engine->Flush().ok());
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(60);
+  while (engine->ApproximateBytes() > 6'000'000) {
+    ASSERT_LT(std::chrono::steady_clock::now(), deadline) << engine->ApproximateBytes();
+    std::this_thread::yield();
+  }
+  std::string value;
+  EXPECT_TRUE(*engine->Get("key400", &value));
+}
+
 TEST(AmpleRoomTest, ReclaimingBeginsBeforeASmallDiskRefusesWrites) {
   constexpr uint64_t kMebibyte = 1 << 20;
   EXPECT_GT(AmpleRoomOn(32 * kMebibyte), 12 * kMebibyte);

@@ -4,8 +4,6 @@
 #include <rocksdb/convenience.h>
 #include <rocksdb/db.h>
 #include <rocksdb/env.h>
-#include <rocksdb/file_checksum.h>
-#include <rocksdb/file_system.h>
 #include <rocksdb/utilities/checkpoint.h>
 
 #include <atomic>
@@ -14,7 +12,6 @@
 #include <set>
 #include <thread>
 #include <utility>
-#include <vector>
 
 #include "pkg/base/damage.h"
 #include "pkg/base/status.h"
@@ -25,6 +22,8 @@
 #include "pkg/rocks/flusher.h"
 #include "pkg/rocks/manifest_tail.h"
 #include "pkg/rocks/range_deletes.h"
+#include "pkg/rocks/rocks_batch.h"
+#include "pkg/rocks/rocks_copy.h"
 #include "pkg/rocks/rocks_options.h"
 #include "pkg/rocks/rocks_readers.h"
 #include "pkg/rocks/size_book.h"
@@ -42,118 +41,8 @@ constexpr uint64_t kMaxUnflushedRangeDeletes = 200;
 constexpr std::chrono::milliseconds kStallStep{10};
 constexpr std::chrono::milliseconds kMaxStall{1000};
 constexpr std::chrono::seconds kReclaimEvery{1};
-constexpr size_t kVerifyBytes = 256 << 10;  // read at once
-constexpr int kNeverTooMany = 1 << 20;      // memtables
-constexpr uint64_t kNoFlush = UINT64_MAX;   // for CreateCheckpoint: its own may wait without end
-
-class Batch final : public storage::WriteBatch {
- public:
-  void Put(std::string_view key, std::string_view value) override {
-    Note(batch_.Put(ToSlice(key), ToSlice(value)));
-    AddSize(sizes_, storage::PartitionOfRecord(key), key.size() + value.size());
-  }
-  void Delete(std::string_view key) override { Note(batch_.Delete(ToSlice(key))); }
-  void DeleteRange(std::string_view begin, std::string_view end) override {
-    if (begin >= end) return;
-    Note(batch_.DeleteRange(ToSlice(begin), ToSlice(end)));
-    // RocksDB cuts tables only between records. With this record, the range can get a table of its
-    // own, whose compaction rewrites nothing else.
-    Note(batch_.Delete(ToSlice(begin)));
-    ++range_deletes_;
-    const storage::PartitionSet emptied = storage::PartitionsWithin(begin, end);
-    std::erase_if(sizes_, [&](const SizeRow& row) { return emptied[row.partition]; });
-    emptied_ |= emptied;
-  }
-  void Clear() override {
-    batch_.Clear();
-    range_deletes_ = 0;
-    sizes_.clear();
-    emptied_.reset();
-    status_ = rocksdb::Status::OK();
-  }
-  size_t bytes() const override { return batch_.GetDataSize(); }
-  size_t count() const override { return batch_.Count() - range_deletes_; }
-
-  rocksdb::WriteBatch& batch() { return batch_; }
-  size_t range_deletes() const { return range_deletes_; }
-  const SizeRows& sizes() const { return sizes_; }
-  const storage::PartitionSet& emptied() const { return emptied_; }
-  const rocksdb::Status& status() const { return status_; }
-
- private:
-  void Note(rocksdb::Status status) {
-    if (status_.ok()) status_ = std::move(status);
-  }
-
-  rocksdb::WriteBatch batch_;
-  size_t range_deletes_ = 0;
-  SizeRows sizes_;
-  storage::PartitionSet emptied_;
-  rocksdb::Status status_;  // the first error: a record of 4 GiB or more
-};
-
-class RocksCopy final : public storage::Copy {
- public:
-  RocksCopy(std::shared_ptr<rocksdb::Env> env, std::unique_ptr<rocksdb::DB> db)
-      : env_(std::move(env)), db_(std::move(db)) {}
-
-  absl::StatusOr<bool> Get(std::string_view key, std::string* value) const override {
-    return GetFrom(*db_, {}, key, value);
-  }
-  std::unique_ptr<storage::Iterator> NewIterator(std::string_view lower,
-                                                 std::string_view upper) const override {
-    return NewRocksIterator(*db_, rocksdb::ReadOptions(), lower, upper);
-  }
-  // DB::VerifyFileChecksums reads all files in one call, which may take an hour and cannot be
-  // interrupted.
-  absl::StatusOr<bool> VerifyNext() override {
-    if (unread_.empty()) {
-      rocksdb::LiveFilesStorageInfoOptions options;
-      options.include_checksum_info = true;
-      KDB_RETURN_IF_ERROR(FromRocks(db_->GetLiveFilesStorageInfo(options, &unread_)));
-    }
-    KDB_RETURN_IF_ERROR(FromRocks(VerifyFile(unread_.back())));
-    unread_.pop_back();
-    return unread_.empty();
-  }
-  absl::StatusOr<storage::FileChecksums> Checksums() const override {
-    std::vector<rocksdb::LiveFileStorageInfo> files;
-    KDB_RETURN_IF_ERROR(
-        FromRocks(db_->GetLiveFilesStorageInfo({.include_checksum_info = true}, &files)));
-    storage::FileChecksums checksums;
-    for (const rocksdb::LiveFileStorageInfo& file : files) {
-      if (file.file_checksum_func_name != FileChecksum().Name()) continue;
-      uint32_t& crc = checksums[file.relative_filename];
-      for (const char byte : file.file_checksum) crc = crc << 8 | static_cast<uint8_t>(byte);
-    }
-    return checksums;
-  }
-
- private:
-  // What has no such checksum was read when the copy was opened.
-  rocksdb::Status VerifyFile(const rocksdb::LiveFileStorageInfo& info) const {
-    if (info.file_checksum == rocksdb::kUnknownFileChecksum) return rocksdb::Status::OK();
-    const std::string path = info.directory + "/" + info.relative_filename;
-    std::unique_ptr<rocksdb::FSSequentialFile> file;
-    rocksdb::Status status = env_->GetFileSystem()->NewSequentialFile(path, {}, &file, nullptr);
-    if (!status.ok()) return status;
-    auto checksum = db_->GetDBOptions().file_checksum_gen_factory->CreateFileChecksumGenerator({});
-    std::string buffer(kVerifyBytes, '\0');
-    rocksdb::Slice bytes;
-    do {
-      status = file->Read(buffer.size(), {}, &bytes, buffer.data(), nullptr);
-      if (!status.ok()) return status;
-      checksum->Update(bytes.data(), bytes.size());
-    } while (!bytes.empty());
-    checksum->Finalize();
-    if (checksum->GetChecksum() == info.file_checksum) return rocksdb::Status::OK();
-    return rocksdb::Status::Corruption("checksum mismatch", path);
-  }
-
-  const std::shared_ptr<rocksdb::Env> env_;
-  const std::unique_ptr<rocksdb::DB> db_;
-  std::vector<rocksdb::LiveFileStorageInfo> unread_;  // by VerifyNext; empty: it begins
-};
+constexpr int kNeverTooMany = 1 << 20;     // memtables
+constexpr uint64_t kNoFlush = UINT64_MAX;  // for CreateCheckpoint: its own may wait without end
 
 class RocksEngine final : public storage::Engine {
  public:
@@ -396,9 +285,14 @@ class RocksEngine final : public storage::Engine {
   void AwaitCompaction() {
     if (!reclaiming_.exchange(true)) reclaim_thread_->Post([this] { Reclaim(); });
     const auto start = std::chrono::steady_clock::now();
+    constexpr int kStepsOfPlanning = 20;
+    int idle = 0;
     for (auto waited = kStallStep; waited <= kMaxStall && level0_->crowded();
          waited += kStallStep) {
-      if (!reclaiming_ && Property(rocksdb::DB::Properties::kNumRunningCompactions) == 0) break;
+      const bool compacting =
+          reclaimer_->compacting() || Property(rocksdb::DB::Properties::kNumRunningCompactions) > 0;
+      idle = compacting ? 0 : idle + 1;
+      if (idle > (reclaiming_ ? kStepsOfPlanning : 0)) break;
       std::this_thread::sleep_for(kStallStep);
       level0_->BeforeWrite();
     }

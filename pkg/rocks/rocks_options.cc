@@ -43,7 +43,8 @@ constexpr uint64_t kMaxManifestBytes = 64 << 20;
 int OpenFiles() {
   rlimit limit{};
   if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return kFewestOpenFiles;
-  const rlim_t half = std::max(limit.rlim_cur / 2, kOtherFiles) - kOtherFiles;
+  const rlim_t others = kOtherFiles + limit.rlim_cur / 16;  // a long log may take a sixteenth
+  const rlim_t half = std::max(limit.rlim_cur / 2, others) - others;
   return static_cast<int>(std::clamp(half, kFewestOpenFiles, kMostOpenFiles));
 }
 

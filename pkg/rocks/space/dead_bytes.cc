@@ -11,6 +11,10 @@
 namespace kdb::rocks {
 namespace {
 
+constexpr std::chrono::milliseconds kSurveySlice{100};
+// A look-up is slow where a snapshot keeps a deleted range and its records in one table.
+constexpr std::chrono::seconds kLongestForTable{1};
+
 // Returns the nearest table above `owner` that may hold the record or range deletion which hides
 // the sample, or else `owner`. Null: that record is still in memory.
 Table* HiderOf(const Sample& sample, uint64_t hidden_at, Table& owner, Layout& layout) {
@@ -32,12 +36,14 @@ Table* HiderOf(const Sample& sample, uint64_t hidden_at, Table& owner, Layout& l
   return may_hide(owner) ? &owner : nullptr;
 }
 
-void Credit(const Sample& sample, uint64_t hidden_at, Table& owner, Layout& layout) {
+// `share` is the part of the owner's file that a merge with the hider need not write again.
+void Credit(const Sample& sample, uint64_t hidden_at, uint64_t share, Table& owner,
+            Layout& layout) {
   Table* hider = HiderOf(sample, hidden_at, owner, layout);
   if (hider == nullptr) return;
   hider->hides += sample.bytes;
-  if (sample.kind == Sample::Kind::kRecord && owner.level <= layout.Below(hider->level)) {
-    hider->drops += sample.bytes;
+  if (sample.kind != Sample::Kind::kTombstone && owner.level <= layout.Below(hider->level)) {
+    hider->drops += share;
   }
 }
 
@@ -66,6 +72,7 @@ void DeadBytes::Note(const std::string& path, const rocksdb::TableProperties& ta
   known->tombstones = table.num_deletions;
   for (const Sample& sample : known->samples) {
     const bool is_tombstone = sample.kind == Sample::Kind::kTombstone;
+    if (is_tombstone && sample.key.empty()) known->sampled = false;  // it hides no sample
     known->hidden_at.push_back(is_tombstone ? std::optional(sample.sequence) : std::nullopt);
   }
   MutexLock lock(mu_);
@@ -79,9 +86,10 @@ std::shared_ptr<DeadBytes::Known> DeadBytes::Find(const Table& table) const {
 }
 
 // A block that cannot be read looks like a range deletion, so such samples are looked up again.
-absl::Status DeadBytes::LookUp(rocksdb::DB& db, Known& known) {
+absl::Status DeadBytes::LookUp(rocksdb::DB& db, const Clock& clock, Known& known) {
+  const Clock::Duration end = clock.Monotonic() + kLongestForTable;
   std::vector<rocksdb::KeyVersion> newest;
-  for (size_t i = 0; i < known.samples.size(); ++i) {
+  for (size_t i = 0; i < known.samples.size() && clock.Monotonic() < end; ++i) {
     const Sample& sample = known.samples[i];
     std::optional<uint64_t>& hidden_at = known.hidden_at[i];
     if (sample.key.empty() || hidden_at.value_or(0) > 0) continue;
@@ -93,7 +101,23 @@ absl::Status DeadBytes::LookUp(rocksdb::DB& db, Known& known) {
   return absl::OkStatus();
 }
 
-absl::StatusOr<size_t> DeadBytes::Survey(rocksdb::DB& db, const Layout& layout, size_t most,
+// Gives a table without samples one for all its bytes, once its whole range is deleted.
+absl::Status DeadBytes::CheckEmptied(rocksdb::DB& db, const Table& table, Known& known) {
+  const std::string after = table.last + '\0';
+  const rocksdb::Slice end(after);
+  rocksdb::ReadOptions options;
+  options.iterate_upper_bound = &end;
+  options.max_skippable_internal_keys = 1000;
+  const std::unique_ptr<rocksdb::Iterator> it(db.NewIterator(options));
+  it->Seek(table.first);
+  if (it->Valid() || it->status().IsIncomplete()) return absl::OkStatus();
+  KDB_RETURN_IF_ERROR(FromRocks(it->status()));
+  known.samples = {{.bytes = table.bytes, .key = table.first}};
+  known.hidden_at = {0};
+  return absl::OkStatus();
+}
+
+absl::StatusOr<size_t> DeadBytes::Survey(rocksdb::DB& db, const Layout& layout, const Clock& clock,
                                          SizeBook& sizes) {
   const uint64_t sequence = db.GetLatestSequenceNumber();
   std::multimap<uint64_t, std::pair<const Table*, std::shared_ptr<Known>>> stale;
@@ -106,10 +130,12 @@ absl::StatusOr<size_t> DeadBytes::Survey(rocksdb::DB& db, const Layout& layout, 
       stale.emplace(known->surveyed_at, std::pair(&table, known));
     }
   }
-  for (; most > 0 && !stale.empty(); --most, stale.erase(stale.begin())) {
+  const Clock::Duration end = clock.Monotonic() + kSurveySlice;
+  for (; !stale.empty() && clock.Monotonic() < end; stale.erase(stale.begin())) {
     const auto& [table, known] = stale.begin()->second;
     known->surveyed_at = sequence;
-    KDB_RETURN_IF_ERROR(LookUp(db, *known));
+    KDB_RETURN_IF_ERROR(known->samples.empty() ? CheckEmptied(db, *table, *known)
+                                               : LookUp(db, clock, *known));
     std::vector<SizeBook::Probe> probes;
     for (size_t i = 0; i < known->samples.size(); ++i) {
       const Sample& sample = known->samples[i];
@@ -128,14 +154,20 @@ uint64_t DeadBytes::Annotate(Layout& layout, uint64_t horizon) const {
     for (Table& table : level) {
       const std::shared_ptr<const Known> known = Find(table);
       if (known == nullptr) continue;
-      table.sampled = known->sampled;
-      table.has_ranges = known->has_ranges && table.last_sequence <= horizon;
-      table.tombstones = known->tombstones;
+      if (table.last_sequence <= horizon) {
+        table.sampled = known->sampled;
+        table.has_ranges = known->has_ranges;
+        table.tombstones = known->tombstones;
+      }
+      // The live part of a table may compress far worse than the dead part.
+      const bool all_dead =
+          std::ranges::all_of(known->hidden_at, [](auto at) { return at.has_value(); });
       for (size_t i = 0; i < known->samples.size(); ++i) {
         const std::optional<uint64_t> hidden_at = known->hidden_at[i];
         if (!hidden_at) continue;
         dead += known->samples[i].bytes;
-        if (*hidden_at <= horizon) Credit(known->samples[i], *hidden_at, table, layout);
+        const uint64_t share = all_dead ? table.bytes / known->samples.size() : 0;
+        if (*hidden_at <= horizon) Credit(known->samples[i], *hidden_at, share, table, layout);
       }
     }
   }

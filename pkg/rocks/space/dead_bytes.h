@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "pkg/base/clock.h"
 #include "pkg/base/mutex.h"
 #include "pkg/rocks/size_book.h"
 #include "pkg/rocks/space/layout.h"
@@ -24,9 +25,9 @@ class DeadBytes final : public rocksdb::EventListener {
  public:
   // Takes the tables that exist when the database is opened.
   void Load(const rocksdb::TablePropertiesCollection& tables);
-  // Looks up the samples of the `most` tables whose last survey is the oldest, and reports them to
-  // `sizes`. Returns how many more tables have had no survey since the last write.
-  absl::StatusOr<size_t> Survey(rocksdb::DB& db, const Layout& layout, size_t most,
+  // Spends about 0.1 s on the samples of the tables whose last survey is the oldest, and reports
+  // them to `sizes`. Returns how many more tables have had no survey since the last write.
+  absl::StatusOr<size_t> Survey(rocksdb::DB& db, const Layout& layout, const Clock& clock,
                                 SizeBook& sizes);
   // Credits each table with the dead bytes that it hides, unless they died after the sequence
   // number `horizon`. Returns all dead bytes that tables hold or refer to.
@@ -46,7 +47,8 @@ class DeadBytes final : public rocksdb::EventListener {
     uint64_t surveyed_at = 0;  // a sequence number
   };
 
-  static absl::Status LookUp(rocksdb::DB& db, Known& known);
+  static absl::Status LookUp(rocksdb::DB& db, const Clock& clock, Known& known);
+  static absl::Status CheckEmptied(rocksdb::DB& db, const Table& table, Known& known);
   void Note(const std::string& path, const rocksdb::TableProperties& table);
   // Shared, because RocksDB may delete the table meanwhile. Null: it has.
   std::shared_ptr<Known> Find(const Table& table) const;

@@ -27,7 +27,7 @@ uint64_t SumOf(std::span<const Table> tables, uint64_t Table::*field) {
   return sum;
 }
 
-// The margin covers the error of sampling, and output that compresses less well.
+// The margin covers output that compresses less well.
 uint64_t Merge::room_needed() const {
   const uint64_t output = bytes() - std::min(bytes(), dropped);
   return output + output / 8;

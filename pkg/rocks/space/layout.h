@@ -22,12 +22,12 @@ struct Table {
   uint64_t oldest_blob = 0;  // the number of a file; 0: the table refers to none
   bool busy = false;         // in a running compaction
 
-  // DeadBytes::Annotate sets the rest.
-  bool sampled = true;
-  bool has_ranges = false;  // range deletions that no snapshot holds back
+  // DeadBytes::Annotate sets the rest, but only as far as a compaction may act on it now.
+  bool sampled = true;      // false: samples do not show what it holds or hides
+  bool has_ranges = false;  // range deletions
   uint64_t tombstones = 0;
   uint64_t hides = 0;  // dead bytes that go when this table's records reach the last level
-  uint64_t drops = 0;  // bytes of tables, among those, that go when it moves down one level
+  uint64_t drops = 0;  // bytes of wholly dead tables that go when it moves down one level
 };
 
 struct BlobFile {

@@ -74,9 +74,13 @@ void Level0::Adjust() {
   const Layout layout = Layout::Of(db_);
   const DiskRoom room = room_();
   const Level0Policy::Shape shape = ShapeOf(layout);
-  crowded_ = shape.files >= kStepFiles && shape.bytes + shape.next_bytes > room.bytes / 2;
   const uint64_t most = std::min(layout.LargestMerge() + other_compactions_, layout.table_bytes());
   const bool automatic = may_compact_ && most <= room.bytes / 2;
+  // RocksDB's own limits on the files hold only with automatic compactions.
+  crowded_ =
+      may_compact_ && !automatic &&
+      shape.files >=
+          (shape.bytes + shape.next_bytes > room.bytes / 2 ? kStepFiles : Level0Policy::kMostFiles);
   const uint64_t reads = reads_.load(std::memory_order_relaxed);
   const int trigger = policy_.Trigger(shape, room, reads - std::exchange(reads_counted_, reads));
   if (trigger == trigger_ && automatic == automatic_) return;

@@ -56,7 +56,7 @@ class Level0 {
   void BeforeWrite();
   void Adjust();
   bool automatic() const { return automatic_; }
-  // The compaction of level 0 would take over half of the room, so writes should wait for it.
+  // Writes should wait: level 0 has too many files, or its merge would take over half of the room.
   bool crowded() const { return crowded_; }
 
  private:

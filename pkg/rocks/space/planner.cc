@@ -4,6 +4,8 @@
 #include <functional>
 #include <map>
 
+#include "pkg/rocks/space/level0.h"
+
 namespace kdb::rocks {
 namespace {
 
@@ -36,9 +38,9 @@ bool HasTooMuchDead(const Layout& layout, DiskRoom::Pressure pressure) {
 
 }  // namespace
 
-std::optional<Planner::Job> Planner::Fit(const Layout& layout, const Merge& merge,
-                                         uint64_t room) const {
+std::optional<Planner::Job> Planner::Fit(const Layout& layout, Merge merge, uint64_t room) const {
   if (merge.busy()) return std::nullopt;
+  if (overflowed_.contains(merge.upper.back().name)) merge.dropped = 0;
   const uint64_t piece = std::min(kTablesUnderPiece * sizes_.table, room / 2);
   if (merge.room_needed() <= room) return Job{merge, layout.CutsFor(merge, piece)};
 
@@ -92,9 +94,11 @@ Planner::Collection Planner::PlanCollection(const Layout& layout, uint64_t room,
 }
 
 std::optional<Planner::Job> Planner::Next(const Layout& layout, const Situation& situation) {
-  std::set<std::string> live;
-  for (const Table* table : AllTables(layout)) live.insert(split_.extract(table->name));
-  split_ = std::move(live);
+  for (std::set<std::string>* names : {&split_, &overflowed_}) {
+    std::set<std::string> live;
+    for (const Table* table : AllTables(layout)) live.insert(names->extract(table->name));
+    *names = std::move(live);
+  }
 
   std::optional<Job> job = Choose(layout, situation, situation.room.bytes);
   if (job || situation.room.pressure != DiskRoom::Pressure::kFull) return job;
@@ -107,13 +111,13 @@ std::optional<Planner::Job> Planner::Choose(const Layout& layout, const Situatio
   std::optional<Job> job;
   if (!situation.automatic) job = KeepShape(layout, room);
   if (job || situation.urgent_only) return job;
-  job = DropTombstones(layout, room);
-  if (!job) job = Collect(layout, room);
+  job = Collect(layout, room);
   if (!job) job = TakeQueued(layout, room);
   if (!job && HasTooMuchDead(layout, situation.room.pressure)) job = Reclaim(layout, room);
   if (!job && situation.room.pressure == DiskRoom::Pressure::kFull) {
     job = FitFirst(layout, room, [](const Table& table) { return !table.sampled; });
   }
+  if (!job) job = DropTombstones(layout, room);
   if (job || collect_through_ > 0) return job;
 
   // A collection leaves up to one small file for each table.
@@ -124,8 +128,12 @@ std::optional<Planner::Job> Planner::Choose(const Layout& layout, const Situatio
   return Collect(layout, room);
 }
 
-// Lower levels go first: that keeps the merges of the upper ones small.
+// Lower levels go first: that keeps the merges of the upper ones small. But each file of level 0
+// costs memory, so their number has a limit.
 std::optional<Planner::Job> Planner::KeepShape(const Layout& layout, uint64_t room) const {
+  if (std::ssize(layout.levels[0]) >= Level0Policy::kMostFiles) {
+    if (auto job = Fit(layout, layout.MergeDown(layout.levels[0].front()), room)) return job;
+  }
   for (size_t level = layout.last_level() - 1; level >= layout.base_level; --level) {
     if (layout.BytesOf(level) <= std::max(sizes_.base_level, layout.BytesOf(level + 1) / 8))
       continue;

@@ -46,6 +46,8 @@ class Planner {
   void NoteTombstones(std::pair<std::string, std::string> range) { tombstones_ = std::move(range); }
   // A job that `splits` has written this table, so another split of it would be in vain.
   void NoteSplit(std::string name) { split_.insert(std::move(name)); }
+  // The job has filled the disk, so its estimate of the output was wrong.
+  void NoteOverflow(const Job& job) { overflowed_.insert(job.merge.upper.back().name); }
 
   // `layout` is annotated (dead_bytes.h).
   std::optional<Job> Next(const Layout& layout, const Situation& situation);
@@ -63,7 +65,7 @@ class Planner {
   std::optional<Job> DropTombstones(const Layout& layout, uint64_t room);
   std::optional<Job> TakeQueued(const Layout& layout, uint64_t room);
   // Returns the merge, or a smaller job that brings it closer to fitting.
-  std::optional<Job> Fit(const Layout& layout, const Merge& merge, uint64_t room) const;
+  std::optional<Job> Fit(const Layout& layout, Merge merge, uint64_t room) const;
   // Fits the merge of the first table that is `wanted`, from the top down.
   template <typename Wanted>
   std::optional<Job> FitFirst(const Layout& layout, uint64_t room, Wanted wanted) const;
@@ -77,7 +79,7 @@ class Planner {
   uint64_t queued_number_ = 0;    // files up to this number are queued,
   uint64_t queued_sequence_ = 0;  // and records up to this one
   std::optional<std::pair<std::string, std::string>> tombstones_;
-  std::set<std::string> split_;
+  std::set<std::string> split_, overflowed_;  // names of tables
 };
 
 }  // namespace kdb::rocks

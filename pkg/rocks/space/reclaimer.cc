@@ -11,7 +11,6 @@
 namespace kdb::rocks {
 namespace {
 
-constexpr size_t kTablesPerSurvey = 8;
 constexpr std::chrono::seconds kPauseAfterError{10};
 // Percent of one thread's time, by DiskRoom::Pressure.
 constexpr int kSurveyShare[] = {1, 10, 100};
@@ -77,7 +76,7 @@ absl::StatusOr<bool> Reclaimer::Work() {
   size_t unsurveyed = 0;
   if (surveying_.MayWork(start, kSurveyShare[pressure])) {
     KDB_ASSIGN_OR_RETURN(unsurveyed,
-                         parts_.dead.Survey(parts_.db, layout, kTablesPerSurvey, parts_.sizes));
+                         parts_.dead.Survey(parts_.db, layout, parts_.clock, parts_.sizes));
     surveying_.balance -= parts_.clock.Monotonic() - start;
   }
   uint64_t dead = parts_.dead.Annotate(layout, horizon);
@@ -144,6 +143,7 @@ absl::StatusOr<bool> Reclaimer::Run(const Planner::Job& job, size_t all_blob_fil
   // An automatic compaction has taken or replaced an input since the plan was made.
   if (status.IsAborted() || status.IsInvalidArgument()) return false;
   if (status.IsShutdownInProgress()) return false;
+  if (status.IsNoSpace() || status.IsCompactionTooLarge()) planner_.NoteOverflow(job);
   KDB_RETURN_IF_ERROR(FromRocks(status));
   if (job.splits) {
     for (const std::string& path : outputs) planner_.NoteSplit(NameOfTable(path));

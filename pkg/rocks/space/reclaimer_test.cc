@@ -165,6 +165,28 @@ TEST_F(ReclaimerTest, ADeletedRangeNeedsNoRoom) {
   EXPECT_EQ(Stored(), 0);
 }
 
+TEST_F(ReclaimerTest, ADeletedRangeOfTablesWithoutSamplesNeedsNoRoom) {
+  Open(/*with_samples=*/false);
+  LoadMixed();
+  Open(/*with_samples=*/true);
+  LeaveFree(100'000);
+  ASSERT_TRUE(db_->DeleteRange(unlogged_, db_->DefaultColumnFamily(), Key(0), "z").ok());
+  model_.clear();
+  Settle();
+  EXPECT_EQ(Stored(), 0);
+}
+
+TEST_F(ReclaimerTest, AFullDiskIsFreedOfKeysThatAreTooLongToSample) {
+  LoadMixed();
+  const double before = Stored();
+  for (int i = 0; i < 50; ++i) Put(Key(i) + std::string(2000, 'k'), kLarge);
+  Settle();
+  LeaveFree(400'000);
+  for (int i = 0; i < 50; ++i) Delete(Key(i) + std::string(2000, 'k'));
+  Settle();
+  EXPECT_LT(Stored(), before + 500'000);
+}
+
 TEST_F(ReclaimerTest, ASnapshotOrACheckpointMakesItWait) {
   LoadMixed();
   LeaveFree(400'000);
@@ -212,6 +234,15 @@ TEST_F(ReclaimerTest, ChurnOnAFullDiskLosesNothingAndNeverRunsOutOfRoom) {
     }
     Settle();
   }
+}
+
+TEST(PlannerTest, AMergeThatFilledTheDiskIsNotRepeated) {
+  const Layout layout{
+      .levels = {{{.bytes = 1, .hides = 1000, .drops = 1000}}, {{.level = 1, .bytes = 1000}}}};
+  const Planner::Situation full{.room = {DiskRoom::Pressure::kFull, 100, 100}};
+  Planner planner({.table = 1000, .base_level = 8000});
+  planner.NoteOverflow(planner.Next(layout, full).value());
+  EXPECT_FALSE(planner.Next(layout, full).has_value());
 }
 
 TEST(PlannerTest, ManySmallBlobFilesAreMerged) {
