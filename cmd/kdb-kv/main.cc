@@ -56,7 +56,9 @@ int main(int argc, char** argv) {
            [&](auto& settings) { kdb::AddKvSettings(settings, &options, &rocks, &apply_level); },
        .start =
            [&](const auto& env) {
-             options.shard.local.known_apply_level = static_cast<uint32_t>(apply_level);
+             kdb::kv::LocalSettings& local = options.shard.local;
+             local.known_apply_level = static_cast<uint32_t>(apply_level);
+             local.max_dirty_bytes = std::max(local.max_dirty_bytes, local.op_memory);
              const kdb::process::DiskSizes disk = kdb::process::FitToDisk(env, options);
              if (options.record_cache_bytes <= kdb::process::KvSizesFor(*memory).record_cache) {
                options.record_cache_bytes = std::min(options.record_cache_bytes, disk.record_cache);

@@ -153,6 +153,7 @@ absl::Status ShardState::Write() {
   // In this order for readers: see NewView.
   if (changed) PublishSlots(slots);
   committed_log_time_ms_ = std::max(state_->system.log_time_ms, committed_log_time_ms_.load());
+  dirty_.BeginWrite(engine_);
   KDB_RETURN_IF_ERROR(engine_.Write(*batch_));
   if (!changed) return absl::OkStatus();
   if (slots.ownership == nullptr) {

@@ -321,9 +321,10 @@ class LogPlayer {
     }
     const uint64_t seq = line.Has("seq") ? line.Number("seq", seq_) : ++seq_;
     const uint64_t ack_below = line.Number("ack_below", seq);
-    const bool may_borrow = line.Number("may_borrow", false);
+    const bool throttled = line.Has("throttled");
+    const bool may_borrow = line.Number("may_borrow", throttled);
     std::string batch = EncodedBatch(
-        {session, seq, ack_below, line.Number("may_step", may_borrow), may_borrow}, ops);
+        {session, seq, ack_below, line.Number("may_step", may_borrow), may_borrow, throttled}, ops);
     batch.resize(batch.size() - line.Number("cut", size_t{0}));
     if (!line.Has("op_memory")) return static_cast<void>(log_.Add(EntryKind::kBatch, batch));
     redis::SubscriberCounts counts;
@@ -345,6 +346,7 @@ class LogPlayer {
     op.bounded_reply = line.Number("bounded_reply", false);
     op.resume = line.Number("resume", false);
     op.no_room = line.Number("no_room", false);
+    op.throttled = line.Number("throttled", false);
     op.may_defer = line.Number("may_defer", false);
     op.has_script_texts = line.Number("has_texts", false);
     op.reports_keys = line.Number("reports_keys", false);

@@ -74,11 +74,6 @@ bool MayBorrow(const redis::Command& command, const wire::CommandArgs& args,
          (command.has_keys() || !command.is(redis::kProxiesOnly));
 }
 
-bool IsRefusal(wire::ResultCode code) {
-  return code == wire::ResultCode::kMoved || code == wire::ResultCode::kNotOwner ||
-         code == wire::ResultCode::kFrozen;
-}
-
 }  // namespace
 
 // A reply is in memory fewer times than an op's writes. So the 48 MiB of the default pod allow the
@@ -119,7 +114,7 @@ absl::Status OpRunner::Run(const wire::Op& op, size_t room, wire::BatchReplyBuil
   if (scope_.ledger != nullptr && (result_.lent || scope_.ledger->any_claim())) KeepClaims(op);
   if (!may_borrow_) result_.lent.reset();
   // Later ops of the session are on their way already, and must not overtake this one.
-  if (IsRefusal(result_.code)) SetRefused(op, true);
+  if (wire::BlocksSlots(result_.code)) SetRefused(op, true);
   // A script or a SORT may use any key, so no later op may pass it.
   if (wire::HoldsSession(result_.code) ||
       (result_.code == wire::ResultCode::kFrozen && scope_.refused != nullptr && HasScript(op))) {
@@ -142,7 +137,8 @@ void OpRunner::KeepClaims(const wire::Op& op) {
     const int64_t deadline_ms = op.not_after_ms > 0 ? op.not_after_ms : INT64_MAX;
     scope_.ledger->Claim({scope_.session, deadline_ms}, slots.set(*result_.lent), env_.now_ms,
                          *env_.writer);
-  } else if (result_.code != wire::ResultCode::kFrozen && !IgnoresLoans(op, env_.level)) {
+  } else if (result_.code != wire::ResultCode::kFrozen && !op.throttled &&
+             !IgnoresLoans(op, env_.level)) {
     if (HasScript(op)) slots.set();
     scope_.ledger->Release(scope_.session, slots, env_.now_ms, *env_.writer);
   }
@@ -168,6 +164,10 @@ bool OpRunner::FollowsRefusal(const wire::Op& op) const {
 }
 
 absl::Status OpRunner::Judge(const wire::Op& op, size_t room) {
+  if (op.throttled && scope_.refused != nullptr) {
+    result_.code = wire::ResultCode::kThrottled;
+    return absl::OkStatus();
+  }
   // Even a late op must pass the refusal on, because later ops may follow only its slots.
   if (FollowsRefusal(op)) {
     AnswerFrozen();

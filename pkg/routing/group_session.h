@@ -157,7 +157,9 @@ class GroupSession final : private ShardLinkHandler {
 
   // The newest version of the batch that the group knows.
   wire::BatchHeader NewestHeader() const {
-    return {.may_step = apply_level_ >= kStepLevel, .may_borrow = apply_level_ >= kLoanLevel};
+    return {.may_step = apply_level_ >= kStepLevel,
+            .may_borrow = apply_level_ >= kLoanLevel,
+            .may_throttle = apply_level_ >= kThrottleLevel};
   }
 
   // --- group_session_levels.cc

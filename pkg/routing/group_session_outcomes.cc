@@ -163,8 +163,7 @@ void GroupSession::NoteFollower(ShardOp& op) {
 }
 
 void GroupSession::NoteSlots(std::span<const shard::Slot> slots, wire::ResultCode code) {
-  const bool refused = code == wire::ResultCode::kMoved || code == wire::ResultCode::kNotOwner ||
-                       code == wire::ResultCode::kFrozen;
+  const bool refused = wire::BlocksSlots(code);
   if (!refused && code != wire::ResultCode::kReply && code != wire::ResultCode::kPublished) return;
   for (shard::Slot slot : slots) refused_[slot] = refused;
 }

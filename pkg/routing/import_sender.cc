@@ -49,8 +49,9 @@ bool IsLeaderless(const absl::Status& status) {
 }
 
 ImportSender::ImportSender(ShardLinkFactory& links, Executor& executor, const Clock& clock,
-                           Random random)
-    : executor_(executor), router_({}, links, executor, clock, random, router_metrics_) {}
+                           Random random, std::chrono::milliseconds deadline)
+    : executor_(executor),
+      router_({.deadline = deadline}, links, executor, clock, random, router_metrics_) {}
 
 void ImportSender::SetCatalog(std::shared_ptr<const shard::SlotTable> table) {
   table_ = table;

@@ -2,6 +2,7 @@
 // order, once each, and to whichever member leads. It needs nothing of a kv server.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <string_view>
@@ -34,8 +35,9 @@ class ImportSender {
   // An op can fail although the next one succeeds.
   using Done = absl::AnyInvocable<void(absl::StatusOr<Answer>)>;
 
-  // All references outlive the sender.
-  ImportSender(ShardLinkFactory& links, Executor& executor, const Clock& clock, Random random);
+  // All references outlive the sender. An op waits for its answer until `deadline` has passed.
+  ImportSender(ShardLinkFactory& links, Executor& executor, const Clock& clock, Random random,
+               std::chrono::milliseconds deadline = RouterOptions().deadline);
 
   void SetCatalog(std::shared_ptr<const shard::SlotTable> table);
   // `done` runs in a task of its own, and may do so after the sender is gone. It is dropped if the

@@ -16,7 +16,8 @@ constexpr uint8_t kQuickRetries = 20;
 constexpr auto kProbePatience = std::chrono::seconds(1);
 
 // A script or a SORT is also refused for keys that it did not name, and a transaction may hold one.
-bool NamesTheCause(const ShardOp& op) {
+bool NamesTheCause(const ShardOp& op, wire::ResultCode code) {
+  if (code == wire::ResultCode::kThrottled) return op.slots.size() == 1;
   return op.slots.size() == 1 && !op.command->may_write && !op.command->is(redis::kDerivesKeys) &&
          op.transaction == nullptr;
 }
@@ -28,7 +29,7 @@ void Refusals::NoteRefused(ShardOp& op, const wire::Result& result) {
     op.slots.size() == 1 ? parts_.groups.LearnOwner(op.slots.front(), {result.gid, result.epoch})
                          : Probe(op);
   }
-  if (IsInLog(op.place)) CloseSlots(op, /*pause=*/NamesTheCause(op));
+  if (IsInLog(op.place)) CloseSlots(op, /*pause=*/NamesTheCause(op, result.code));
   if (op.refusals <= kQuickRetries) ++op.refusals;
   const bool lent = result.lent && *result.lent < shard::kSlots;
   op.setback = lent ? Setback::kSlotIsLocked : Setback::kNone;

@@ -29,7 +29,7 @@ class Refusals {
 
   explicit Refusals(const Parts& parts) : parts_(parts) {}
 
-  // A slot of the op is frozen, lent or elsewhere. The op rests until the next retry.
+  // A slot of the op is frozen, throttled, lent or elsewhere. The op rests until the next retry.
   void NoteRefused(ShardOp& op, const wire::Result& result);
   // The op only followed a refused one.
   void NoteBlocked(const ShardOp& op) { CloseSlots(op, /*pause=*/false); }

@@ -48,6 +48,28 @@ TEST_F(RouterOrder, TheListenersWriteComesDirectlyAfterAPushAndOnlyOnce) {
   EXPECT_EQ(pushes, 1);
 }
 
+TEST_F(RouterOrder, AThrottledScriptHoldsUpOnlyItsSlotAndItsClient) {
+  ScriptedLink& link = Ready();
+  link.handler.OnApplyLevel(kThrottleLevel);
+  Send("eval return 1 a");
+  Send("set b 1");
+  Settle();
+  const wire::Batch first = *wire::DecodeBatch(link.writes.at(0));
+  EXPECT_TRUE(first.header.may_throttle);
+  EXPECT_THAT(first.ops.at(1).follows, ElementsAre(shard::SlotOf("a")));
+  link.Executed(0,
+                {CodeResult(wire::ResultCode::kThrottled), CodeResult(wire::ResultCode::kFrozen)});
+  ClientHandle other;
+  Send("set c 1", other);
+  Settle();
+  EXPECT_THAT(Commands(link.writes.at(1)), ElementsAre("set c"));
+  EXPECT_FALSE(wire::DecodeBatch(link.writes[1])->ops.at(0).resume);
+  link.Executed(1);
+  RunFor(20 * kMs);
+  EXPECT_THAT(Commands(link.writes.at(2)), ElementsAre("eval return", "set b"));
+  EXPECT_TRUE(wire::DecodeBatch(link.writes[2])->ops.at(0).resume);
+}
+
 TEST_F(RouterOrder, AReadOnlyScriptWaitsForItsClientsWrite) {
   ScriptedLink& link = Ready();
   Send("set a 1");

@@ -63,6 +63,7 @@ void Router::OnResult(OpPtr op, const wire::Result& result) {
     case wire::ResultCode::kMoved:
     case wire::ResultCode::kNotOwner:
     case wire::ResultCode::kFrozen:
+    case wire::ResultCode::kThrottled:
       return OnRefused(std::move(op), result);
     case wire::ResultCode::kDeferred:
       AddScriptTexts(*op);  // a missing one may be the cause

@@ -119,10 +119,14 @@ raftnode::ProposeDone Expiry::AfterRound(uint64_t keys) {
     // After an error, as when leadership is lost, whoever leads looks again.
     if (!result.ok() || result->empty()) return expiring_.store(false);
     const shard::Slot next = kv::DecodeExpireKeys(result->view()).value_or(kv::ExpireKeys()).from;
-    next_step_.PostAfter(
-        ExpiryPace::RestAfter(keys, parts_.clock.Monotonic() - began, BaseKeys()), [this, next] {
-          LogRound(next, pace_.StartRound(parts_.state.stats().expiries_set, BaseKeys()));
-        });
+    const Clock::Duration rest =
+        std::max(ExpiryPace::RestAfter(keys, parts_.clock.Monotonic() - began, BaseKeys()),
+                 parts_.throttle.RestAfterDeleting(BaseKeys()));
+    next_step_.PostAfter(rest, [this, next] {
+      // The keys that the pace owes wait until the move has caught up.
+      if (parts_.throttle.active()) return LogRound(next, BaseKeys());
+      LogRound(next, pace_.StartRound(parts_.state.stats().expiries_set, BaseKeys()));
+    });
   };
 }
 

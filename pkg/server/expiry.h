@@ -18,6 +18,7 @@
 #include "pkg/kv/shard_state.h"
 #include "pkg/obs/log.h"
 #include "pkg/server/expiry_pace.h"
+#include "pkg/server/moves/slot_throttle.h"
 #include "pkg/server/proposer.h"
 
 namespace kdb::server {
@@ -36,6 +37,7 @@ class Expiry {
     const kv::ShardState& state;
     size_t op_memory;  // this replica's setting
     Proposer& proposer;
+    const SlotThrottle& throttle;
     Executor& executor;
     const Clock& clock;
     obs::Logger logger;

@@ -39,6 +39,7 @@ class LeaderExpiryTest : public ::testing::Test {
     Expiry expiry({}, {.state = *node_.state,
                        .op_memory = kLeadersOpMemory,
                        .proposer = proposer_,
+                       .throttle = throttle_,
                        .executor = *executor_,
                        .clock = clock_,
                        .logger = obs::NullLogger(),
@@ -58,6 +59,7 @@ class LeaderExpiryTest : public ::testing::Test {
   const std::unique_ptr<testing::SimExecutor> executor_ = loop_.NewExecutor("background");
   ApplyingNode node_{loop_};
   Proposer proposer_{clock_};
+  SlotThrottle throttle_;
 };
 
 TEST_F(LeaderExpiryTest, EachStepCarriesItsBudget) {
@@ -66,6 +68,12 @@ TEST_F(LeaderExpiryTest, EachStepCarriesItsBudget) {
     ASSERT_EQ(At(i).kind, EntryKind::kExpireKeys);
     EXPECT_EQ(kv::DecodeExpireKeys(At(i).body)->budget_bytes, kLeadersOpMemory);
   }
+}
+
+TEST_F(LeaderExpiryTest, RoundsRestWhileAMoveThrottlesWriters) {
+  throttle_.Start({});
+  Expire(kThrottleLevel);
+  EXPECT_GE(At(1).leader_time_ms - At(0).leader_time_ms, 50);
 }
 
 TEST_F(LeaderExpiryTest, AtAnOldLevelAnExecutedBatchPrecedesEachSmallStep) {

@@ -20,7 +20,6 @@
 #include "pkg/redis/table/internal_commands.h"
 #include "pkg/server/backup_source.h"
 #include "pkg/server/limits/limit_keeper.h"
-#include "pkg/server/loans/ends_loans.h"
 #include "pkg/shard/feature_versions.h"
 #include "pkg/wire/batch.h"
 #include "pkg/wire/loan.h"
@@ -110,6 +109,7 @@ absl::Status KvReplica::Open(const catalog::BirthCertificate& birth) {
       options_.expiry, Expiry::Parts{.state = *state_,
                                      .op_memory = options_.shard.local.op_memory,
                                      .proposer = proposer_,
+                                     .throttle = throttle_,
                                      .executor = env_.executors.background,
                                      .clock = env_.clock,
                                      .logger = env_.logger,
@@ -126,6 +126,7 @@ absl::Status KvReplica::Open(const catalog::BirthCertificate& birth) {
         LimitKeeper::Parts{.state = *state_,
                            .op_memory = options_.shard.local.op_memory,
                            .proposer = proposer_,
+                           .throttle = throttle_,
                            .executor = *options_.limits_thread,
                            .clock = env_.clock,
                            .metrics = env_.metrics,
@@ -256,12 +257,6 @@ void KvReplica::Write(std::string_view batch, ReplyDone done) {
         Refusal(batch, header->seq,
                 absl::UnavailableError("the shard's replicated clock has not started yet"))));
   }
-  if (const uint32_t one_in = one_in_.load(std::memory_order_relaxed);
-      one_in > 1 && !OnlyEndsLoans(batch) &&
-      throttled_.fetch_add(1, std::memory_order_relaxed) % one_in != 0) {
-    return done(Payload(
-        Refusal(batch, header->seq, absl::UnavailableError("a slot migration is catching up"))));
-  }
   std::string without_late_begins;
   if (imports_.RefuseLateBegins(batch, &without_late_begins)) batch = without_late_begins;
   std::string without_growth;
@@ -270,6 +265,12 @@ void KvReplica::Write(std::string_view batch, ReplyDone done) {
     refused_growth_.Increment(static_cast<double>(refused));
     if (!without_growth.empty()) batch = without_growth;
   }
+  std::string throttled;
+  if (!throttle_.Admit(batch, &throttled)) {
+    return done(Payload(
+        Refusal(batch, header->seq, absl::UnavailableError("a slot migration is catching up"))));
+  }
+  if (!throttled.empty()) batch = throttled;
   std::string in_log_time;
   if (kv::ToLogTime(batch, *calendar, &in_log_time)) batch = in_log_time;
   std::string without_watches;

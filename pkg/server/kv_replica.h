@@ -123,7 +123,7 @@ class KvReplica final : public member::Replica, public MoveSource {
     return proposer_.Calendar().value_or(exec::LogCalendar());
   }
   bool DiskIsShort() const override { return disk_short_.load(std::memory_order_relaxed); }
-  void Throttle(uint32_t one_in) override { one_in_.store(one_in, std::memory_order_relaxed); }
+  SlotThrottle& throttle() override { return throttle_; }
   void OnUnreadable(const absl::Status& why) override;
 
  private:
@@ -180,6 +180,7 @@ class KvReplica final : public member::Replica, public MoveSource {
   Proposer proposer_;
   LogTimeWatch log_time_;
   ImportGate imports_;
+  SlotThrottle throttle_;
   std::unique_ptr<kv::LookupJournal> lookups_;
   std::unique_ptr<kv::ShardState> state_;
   std::unique_ptr<kv::Prefetcher> prefetcher_;  // null without threads
@@ -198,8 +199,6 @@ class KvReplica final : public member::Replica, public MoveSource {
   std::atomic<int> early_pause_ = 0;   // reads that are not executed early
   std::atomic<int> memory_pause_ = 0;  // reads that are not tried in memory
   std::atomic<bool> disk_short_ = false;
-  std::atomic<uint32_t> one_in_ = 1;     // write batches that are taken, while a move catches up
-  std::atomic<uint32_t> throttled_ = 0;  // counts write batches meanwhile
   obs::Counter& refused_;
   obs::Counter& refused_growth_;
   obs::Histogram& read_latency_;

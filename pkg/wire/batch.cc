@@ -18,6 +18,7 @@ constexpr uint8_t kExtendedVersion = 2;
 constexpr uint8_t kStepVersion = 3;
 constexpr uint8_t kLoanVersion = 4;
 constexpr uint8_t kOrderVersion = 5;
+constexpr uint8_t kThrottleVersion = 6;
 constexpr uint8_t kDatabases = 16;
 
 // Offsets in the fixed head, which Finish fills in.
@@ -42,6 +43,8 @@ constexpr uint8_t kHasCursor = 0x04;
 constexpr uint8_t kReportsKeys = 0x08;
 constexpr uint8_t kFollows = 0x10;
 constexpr uint8_t kConfined = 0x20;
+constexpr uint8_t kThrottledOp = 0x40;
+constexpr uint8_t kUnusedBit = 0x80;
 
 // The fewest bytes of each repeated part: bounds what a count may claim before anything is
 // allocated.
@@ -56,12 +59,20 @@ absl::Status Malformed(std::string_view what) {
 
 // Returns the first version that can encode the op. Above version 1 the op is extended.
 uint8_t LeastVersion(const Op& op) {
+  if (op.throttled) return kThrottleVersion;
   if (!op.follows.empty() || op.confined) return kOrderVersion;
   if (!op.cursor.empty() || op.reports_keys) return kStepVersion;
   bool any = !op.user.empty();
   for (const Watch& watch : op.watches) any |= watch.database != 0;
   for (size_t i = 0; i < op.commands.size(); ++i) any |= op.database(i) != 0;
   return any ? kExtendedVersion : kVersion;
+}
+
+// Versions 3, 4 and 6 say what the proxy knows. The others follow from the ops.
+uint8_t LeastVersion(const BatchHeader& header) {
+  if (header.may_throttle) return kThrottleVersion;
+  if (header.may_borrow) return kLoanVersion;
+  return header.may_step ? kStepVersion : kVersion;
 }
 
 uint8_t OpBits(const Op& op) {
@@ -118,11 +129,12 @@ bool ReadDatabase(StrictReader& in, uint8_t* database) {
 // Puts the op's real kind into `*bits`.
 bool ReadExtension(StrictReader& in, uint8_t* bits, Op* op) {
   const auto more = in.Little<uint8_t>();
-  if ((more & ~(kKindMask | kHasCursor | kReportsKeys | kFollows | kConfined)) != 0) return false;
+  if ((more & kUnusedBit) != 0) return false;
   *bits = (*bits & ~kKindMask) | (more & kKindMask);
   op->user = in.LengthPrefixed();
   op->reports_keys = (more & kReportsKeys) != 0;
   op->confined = (more & kConfined) != 0;
+  op->throttled = (more & kThrottledOp) != 0;
   if ((more & kFollows) != 0) {
     ReadSlots(in, &op->follows);
     if (op->follows.empty()) return false;
@@ -204,6 +216,7 @@ void BatchBuilder::AddOp(const Op& op) {
     if (op.reports_keys) more |= kReportsKeys;
     if (!op.follows.empty()) more |= kFollows;
     if (op.confined) more |= kConfined;
+    if (op.throttled) more |= kThrottledOp;
     AppendLittle(body_, more);
     AppendLengthPrefixed(body_, op.user);
     if (!op.follows.empty()) AppendSlots(body_, op.follows);
@@ -235,8 +248,9 @@ std::string BatchBuilder::Finish(const BatchHeader& header) {
   KDB_CHECK(header.may_step || least_version_ < kStepVersion, "an op needs version 3");
   KDB_CHECK(header.may_step || !header.may_borrow, "version 4 includes version 3");
   KDB_CHECK(header.may_borrow || least_version_ < kOrderVersion, "version 5 includes version 4");
-  const uint8_t step_version = header.may_borrow ? kLoanVersion : kStepVersion;
-  StoreLittle(head, header.may_step ? std::max(step_version, least_version_) : least_version_);
+  KDB_CHECK(header.may_borrow || !header.may_throttle, "version 6 includes version 4");
+  KDB_CHECK(header.may_throttle || least_version_ < kThrottleVersion, "an op needs version 6");
+  StoreLittle(head, std::max(LeastVersion(header), least_version_));
   StoreLittle(head + kSessionAt, header.session);
   StoreLittle(head + kSeqAt, header.seq);
   StoreLittle(head + kAckBelowAt, header.ack_below);
@@ -250,7 +264,7 @@ std::string BatchBuilder::Finish(const BatchHeader& header) {
 absl::StatusOr<BatchHeader> DecodeBatchHeader(std::string_view bytes) {
   if (bytes.size() < kHeadBytes) return Malformed("shorter than its head");
   auto version = static_cast<uint8_t>(bytes[0]);
-  if (version < kVersion || version > kOrderVersion) {
+  if (version < kVersion || version > kThrottleVersion) {
     return Malformed(fmt::format("version {} is unknown", version));
   }
   BatchHeader header;
@@ -259,10 +273,12 @@ absl::StatusOr<BatchHeader> DecodeBatchHeader(std::string_view bytes) {
   header.ack_below = LoadLittle<uint64_t>(bytes.data() + kAckBelowAt);
   header.may_step = version >= kStepVersion;
   header.may_borrow = version >= kLoanVersion;
+  header.may_throttle = version >= kThrottleVersion;
   return header;
 }
 
 uint32_t LevelOfBatch(std::string_view bytes) {
+  if (bytes.starts_with(static_cast<char>(kThrottleVersion))) return kThrottleLevel;
   if (bytes.starts_with(static_cast<char>(kOrderVersion))) return kOrderLevel;
   if (bytes.starts_with(static_cast<char>(kLoanVersion))) return kLoanLevel;
   if (bytes.starts_with(static_cast<char>(kStepVersion))) return kStepLevel;
@@ -289,14 +305,10 @@ absl::StatusOr<Batch> DecodeBatch(std::string_view bytes) {
   StrictReader in(bytes.substr(kHeadBytes));
   if (ops > in.rest().size() / kMinOpBytes) return Malformed("more ops than bytes");
   batch.ops.reserve(ops);
-  uint8_t version = kVersion;
+  uint8_t version = LeastVersion(batch.header);
   for (uint32_t i = 0; i < ops; ++i) {
     if (!ReadOp(in, &batch.ops.emplace_back(), &version))
       return Malformed(fmt::format("op {} is malformed", i));
-  }
-  // Versions 3 and 4 say what the proxy knows. The others follow from the ops.
-  if (batch.header.may_step) {
-    version = std::max(version, batch.header.may_borrow ? kLoanVersion : kStepVersion);
   }
   if (version != static_cast<uint8_t>(bytes[0])) {
     return Malformed("its ops are not of its version");

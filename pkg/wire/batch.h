@@ -54,6 +54,8 @@ struct Op {
   absl::InlinedVector<uint16_t, 2> follows = {};
   // Its scripts use only `slots`. One that needs more is taken back with kNeeds. Runs ignore this.
   bool confined = false;
+  // The leader took its commands out, and apply answers kThrottled. It needs may_throttle.
+  bool throttled = false;
 
   uint8_t database(size_t command) const {
     return command < databases.size() ? databases[command] : 0;
@@ -70,6 +72,8 @@ struct BatchHeader {
   bool may_step = false;
   // It also knows kNeeds and Result::lent. This is version 4, and needs may_step and kLoanLevel.
   bool may_borrow = false;
+  // It also knows kThrottled. This is version 6, and needs may_borrow and kThrottleLevel.
+  bool may_throttle = false;
 };
 
 struct Batch {
@@ -125,8 +129,17 @@ enum class ResultCode : uint8_t {
   kUnfinished = 9,  // one step was executed; reply: the cursor for the next
   kHeld = 10,       // not executed: it would change a key that is being copied
   kNeeds = 11,      // not executed: a script or a SORT needs a slot that it cannot use here
+  // Not executed: a slot takes writes too fast. As kFrozen, but even a script blocks only its
+  // slots.
+  kThrottled = 12,
 };
-inline constexpr ResultCode kLastResultCode = ResultCode::kNeeds;
+inline constexpr ResultCode kLastResultCode = ResultCode::kThrottled;
+
+// Whether the group refuses the session's later ops on the op's slots, until one resumes.
+inline bool BlocksSlots(ResultCode code) {
+  return code == ResultCode::kMoved || code == ResultCode::kNotOwner ||
+         code == ResultCode::kFrozen || code == ResultCode::kThrottled;
+}
 
 // Whether the op must be sent again, ahead of all later ops of its client.
 inline bool HoldsSession(ResultCode code) {

@@ -91,6 +91,7 @@ bool ReadResult(StrictReader& in, Result* result) {
     case ResultCode::kDeferred:
     case ResultCode::kHeld:
     case ResultCode::kNeeds:
+    case ResultCode::kThrottled:
       break;
   }
   return in.ok();
@@ -130,6 +131,7 @@ void BatchReplyBuilder::AddResult(const Result& result) {
     case ResultCode::kDeferred:
     case ResultCode::kHeld:
     case ResultCode::kNeeds:
+    case ResultCode::kThrottled:
       break;
   }
   ++results_;

@@ -189,9 +189,22 @@ TEST(BatchTest, BorrowingNeedsVersionFour) {
   }
 }
 
+TEST(BatchTest, AThrottledOpNeedsVersionSix) {
+  Op op;
+  op.slots = {7};
+  op.throttled = true;
+  BatchBuilder builder;
+  builder.AddOp(op);
+  std::string bytes = builder.Finish({.may_step = true, .may_borrow = true, .may_throttle = true});
+  EXPECT_EQ(LevelOfBatch(bytes), kThrottleLevel);
+  EXPECT_TRUE(DecodeBatch(bytes).value().header.may_throttle);
+  EXPECT_TRUE(DecodeBatch(bytes).value().ops.at(0).throttled);
+  while (--bytes[0] > 0) EXPECT_FALSE(DecodeBatch(bytes).ok());
+}
+
 TEST(BatchTest, UnknownVersionIsRefused) {
   std::string bytes = RichBatch();
-  bytes[0] = 6;
+  bytes[0] = 7;
   EXPECT_TRUE(absl::IsInvalidArgument(DecodeBatchHeader(bytes).status()));
   EXPECT_TRUE(absl::IsInvalidArgument(DecodeBatch(bytes).status()));
 }

@@ -77,6 +77,7 @@ struct Change {
 // Encodes changes that take effect in the order added. Not thread-safe.
 class ChangesBuilder {
  public:
+  void Reserve(size_t bytes) { bytes_.reserve(bytes); }
   void Add(const Change& change);
   size_t bytes() const { return bytes_.size(); }
   // The builder is empty afterwards.

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <array>
+
 #include "pkg/base/coding.h"
 #include "pkg/base/damage.h"
 #include "pkg/exec/keyspace/database.h"
@@ -60,6 +62,23 @@ void SlotAudit::Add(std::string_view key, std::string_view value) {
   }
 }
 
+void SlotAudit::Remove(std::string_view key, std::string_view value) {
+  SlotAudit record;
+  record.Add(key, value);
+  AddTimes(record, -1);
+}
+
+void SlotAudit::AddTimes(const SlotAudit& other, int64_t times) {
+  static constexpr std::array kSums = {
+      &SlotAudit::heads_,         &SlotAudit::scan_records_, &SlotAudit::expiry_records_,
+      &SlotAudit::field_records_, &SlotAudit::field_owners_, &SlotAudit::chunk_bytes_,
+      &SlotAudit::bytes_apart_,   &SlotAudit::pages_,        &SlotAudit::page_owners_,
+      &SlotAudit::other_heads_,   &SlotAudit::other_keys_,   &SlotAudit::damaged_heads_,
+      &SlotAudit::unknown_types_};
+  static_assert(sizeof(SlotAudit) == kSums.size() * sizeof(uint64_t));
+  for (const auto sum : kSums) this->*sum += other.*sum * static_cast<uint64_t>(times);
+}
+
 uint64_t SlotAudit::AddChildren(uint8_t database, uint64_t generation, std::string_view page) {
   PageReader reader(page);
   uint64_t count = 0;
@@ -102,15 +121,15 @@ void SlotAudit::AddHead(std::string_view key, std::string_view value) {
   } else if (IsDamage(BadHead(value))) {
     ++damaged_heads_;
   } else {
-    unknown_types_ = true;
+    ++unknown_types_;
   }
 }
 
 absl::Status SlotAudit::Check(shard::Slot slot, uint64_t keys, uint64_t expires) const {
-  if (!unknown_types_ && damaged_heads_ == 0 && pages_ != page_owners_) {
+  if (unknown_types_ == 0 && damaged_heads_ == 0 && pages_ != page_owners_) {
     return DamageError(fmt::format("slot {} lacks a page, or has one without an owner", slot));
   }
-  if (!unknown_types_ && damaged_heads_ == 0 && field_records_ != field_owners_) {
+  if (unknown_types_ == 0 && damaged_heads_ == 0 && field_records_ != field_owners_) {
     return DamageError(
         fmt::format("the field expiry index of slot {} does not match its hashes", slot));
   }
@@ -119,7 +138,7 @@ absl::Status SlotAudit::Check(shard::Slot slot, uint64_t keys, uint64_t expires)
                                    slot, other_keys_, other_heads_));
   }
   if (heads_ == keys && scan_records_ == keys && expiry_records_ == expires &&
-      damaged_heads_ == 0 && (unknown_types_ || chunk_bytes_ == bytes_apart_)) {
+      damaged_heads_ == 0 && (unknown_types_ > 0 || chunk_bytes_ == bytes_apart_)) {
     return absl::OkStatus();
   }
   return DamageError(fmt::format(

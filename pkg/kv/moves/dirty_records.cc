@@ -9,18 +9,14 @@
 #include "pkg/kv/system_records.h"
 
 namespace kdb::kv {
-namespace {
 
-// A slot whose records replace whatever the target has.
-DirtySlot Replaced(shard::Slot slot) {
+DirtySlot DirtySlot::Replaced(shard::Slot slot) {
   if (slot == shard::kSystemSlot) {
     return {.ranges = {exec::ScriptStore::TextKeys()}, .all = true, .keys = {}};
   }
   const KeyRange range = RecordsOfSlot(slot);
   return {.ranges = {{range.lower, range.upper}}, .all = true, .keys = {}};
 }
-
-}  // namespace
 
 // Receives an overlay's changes as a batch would, while Note holds the lock.
 class DirtyRecords::Noter final : public storage::WriteBatch {
@@ -52,23 +48,32 @@ void DirtyRecords::Start(std::span<const shard::Slot> slots, bool shared_sent) {
     slots_.set(slot);
     dirty_[slot].all = true;  // `begin` has emptied it at the target
   }
-  if (!shared_sent) dirty_[shard::kSystemSlot] = Replaced(shard::kSystemSlot);
+  if (!shared_sent) dirty_[shard::kSystemSlot] = DirtySlot::Replaced(shard::kSystemSlot);
   size_.all = true;
   following_ = true;
 }
 
 void DirtyRecords::Stop() {
+  DirtySlots dropped;  // freed outside the lock
+  MutexLock lock(mu_);
   following_ = false;
-  {
+  slots_.reset();
+  dropped = TakeLocked();
+}
+
+void DirtyRecords::BeginWrite(const storage::Engine& engine) {
+  if (following_) {
     MutexLock lock(mu_);
-    slots_.reset();
+    if (cut_wanted_) before_write_ = engine.NewSnapshot();
   }
-  Take();
+  writing_ = true;
 }
 
 void DirtyRecords::Note(const storage::Overlay& written) {
-  if (!following_) return;
+  if (!following_) return writing_.store(false);
   MutexLock lock(mu_);
+  writing_ = false;
+  before_write_.reset();
   if (slots_.none()) return;
   Noter noter(*this);
   written.AddTo(noter);
@@ -76,9 +81,31 @@ void DirtyRecords::Note(const storage::Overlay& written) {
 
 DirtySlots DirtyRecords::Take() {
   MutexLock lock(mu_);
+  return TakeLocked();
+}
+
+DirtySlots DirtyRecords::TakeLocked() {
   size_ = {};
-  memory_ = 0;
+  cut_wanted_ = false;
+  before_write_.reset();
   return std::exchange(dirty_, {});
+}
+
+std::optional<DirtyCut> DirtyRecords::Cut(const storage::Engine& engine, bool retry) {
+  MutexLock lock(mu_);
+  std::unique_ptr<storage::Snapshot> snapshot = std::move(before_write_);
+  if (snapshot == nullptr || !retry) {
+    snapshot = engine.NewSnapshot();
+    // A write can begin under this lock, but not end. So this check must follow the snapshot.
+    cut_wanted_ = writing_;
+    if (cut_wanted_) return std::nullopt;
+  }
+  return DirtyCut{.slots = TakeLocked(), .snapshot = std::move(snapshot)};
+}
+
+uint64_t DirtyRecords::noted_weight() const {
+  MutexLock lock(mu_);
+  return noted_weight_;
 }
 
 DirtySize DirtyRecords::size() const {
@@ -96,10 +123,12 @@ void DirtyRecords::NoteKeyLocked(std::string_view key, size_t value_bytes) {
   if (!followed) return;
   DirtySlot& dirty = dirty_[slot];
   if (dirty.all) return;
-  if (auto known = dirty.keys.find(key); known != dirty.keys.end()) {
+  const auto known = dirty.keys.lower_bound(key);
+  if (known != dirty.keys.end() && known->first == key) {
     size_.bytes += value_bytes - std::exchange(known->second, value_bytes);
   } else if (FitsLocked(slot, key.size())) {
-    dirty.keys.emplace(key, value_bytes);
+    dirty.keys.emplace_hint(known, key, value_bytes);
+    noted_weight_ += kDirtyNodeBytes + key.size() + value_bytes;
     size_.bytes += value_bytes;
   }
 }
@@ -126,10 +155,9 @@ void DirtyRecords::NoteRangeLocked(std::string_view begin, std::string_view end)
 }
 
 bool DirtyRecords::FitsLocked(shard::Slot slot, size_t key_bytes) {
-  constexpr size_t kNodeBytes = 96;
-  memory_ += key_bytes + kNodeBytes;
-  if (memory_ > max_bytes_) {
-    dirty_[slot] = Replaced(slot);
+  size_.memory += key_bytes + kDirtyNodeBytes;
+  if (size_.memory > max_bytes_) {
+    dirty_[slot] = DirtySlot::Replaced(slot);
     size_.all = true;
     return false;
   }

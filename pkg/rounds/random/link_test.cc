@@ -47,7 +47,7 @@ class Stream : public std::enable_shared_from_this<Stream>, private LinkEnds {
       const wire::BatchHeader head = *wire::DecodeBatchHeader(batch);
       return AnswerWrite(Refusal(head.session, head.seq, WhyRefused(batch)));
     }
-    Queue(commits_, [this, batch, term = group.term()] {
+    Queue(commits_, [this, batch = Throttled(batch), term = group.term()] {
       const bool deposed = group.term() != term;
       // A log is cut at one place, so all entries after a lost one are lost too.
       lost_tail_ = deposed && (lost_tail_ || Happens(2));
@@ -78,6 +78,18 @@ class Stream : public std::enable_shared_from_this<Stream>, private LinkEnds {
     lane = std::max(lane + Lane(1), loop.Now() + delay);
     loop.After(lane - loop.Now(),
                [self = shared_from_this(), task = std::move(task)]() mutable { task(); });
+  }
+
+  // Marks some ops, as a leader does while their slots move.
+  std::string Throttled(const std::string& bytes) {
+    wire::Batch batch = wire::DecodeBatch(bytes).value();
+    if (!batch.header.may_throttle) return bytes;
+    wire::BatchBuilder builder;
+    for (wire::Op& op : batch.ops) {
+      op.throttled = op.may_defer && !op.bounded_reply && Happens(faults.busy);
+      builder.AddOp(op);
+    }
+    return builder.Finish(batch.header);
   }
 
   // A full disk still takes the ops that end loans.

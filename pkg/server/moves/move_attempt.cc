@@ -17,7 +17,7 @@ namespace {
 
 using Progress = metapb::MoveProgress;
 
-constexpr int kMostThrottleSteps = 3;  // each halves the batches that are taken
+constexpr std::chrono::seconds kShortPatience{10};  // with a silent target
 constexpr size_t kSmallOpDivisor = 4;
 // An op that met an election took long, but was no work.
 constexpr std::chrono::milliseconds kLongestPause{200};
@@ -33,6 +33,9 @@ Clock::Duration NextLoanPause(Clock::Duration pause) {
 MoveMetrics::MoveMetrics(obs::Registry& registry)
     : slots(registry.AddCounter("kdb_move_slots_total", "Slots handed over to other groups")),
       bytes(registry.AddCounter("kdb_move_bytes_total", "Bytes of records sent to other groups")),
+      progress(registry.AddCounter(
+          "kdb_move_progress_bytes_total",
+          "Bytes of records sent to other groups, without changes and repeated copies")),
       passes(registry.AddCounter("kdb_move_rounds_total",
                                  "Passes in which slots, or their changes, were sent")),
       given_up(registry.AddCounter("kdb_move_attempts_given_up_total",
@@ -68,7 +71,14 @@ MoveAttempt::MoveAttempt(const Parts& parts, Portion portion, Done done)
   Ask();
 }
 
-MoveAttempt::~MoveAttempt() { parts_.source.Throttle(1); }
+// The ops of a precious attempt have a deadline of their own.
+void MoveAttempt::Look() {
+  if (phase_ == Phase::kEnded || Silence() <= kNoticeableSilence) return;
+  backlog_.Release();
+  if (Silence() > kShortPatience && !IsPrecious()) {
+    Finish(ObstacleAtTarget(portion_.to, absl::UnavailableError("")));
+  }
+}
 
 Clock::Duration MoveAttempt::Silence() const {
   return in_flight_ == 0 ? Clock::Duration::zero() : parts_.clock.Monotonic() - last_heard_;
@@ -88,7 +98,7 @@ void MoveAttempt::Ask() {
 
 void MoveAttempt::Export() {
   Log(kv::MoveStep::Kind::kExport, [this](raft::Index index) {
-    attempt_ = index;
+    attempt_ = last_export_ = index;
     phase_ = Phase::kPasses;
     parts_.source.state().dirty().Start(portion_.slots, portion_.shared_sent);
     Send(NewImport(wire::ImportKind::kBegin));
@@ -101,6 +111,7 @@ void MoveAttempt::StartPass() {
   parts_.metrics.passes.Increment();
   kv::ShardState& state = parts_.source.state();
   pass_.emplace(state.engine(), state.dirty().Take());
+  backlog_.BeginPass();
   Pump();
 }
 
@@ -109,9 +120,12 @@ void MoveAttempt::Pump() {
   const size_t window = HoldsBack() ? 1 : parts_.options.ops_in_flight;
   const size_t op_bytes = parts_.options.op_bytes / (HoldsBack() ? kSmallOpDivisor : 1);
   while (!pass_->done() && in_flight_ < window) {
+    const uint64_t scanned_before = pass_->scanned_bytes();
     const absl::StatusOr<std::string> changes = pass_->Next(op_bytes);
     if (!changes.ok()) return OnReadError(changes.status());
     if (passes_ == 1) keys_sent_ = pass_->keys();
+    CountProgress(pass_->scanned_bytes() - scanned_before);
+    if (phase_ == Phase::kPasses) backlog_.Follow(*pass_);
     if (changes->empty()) continue;
     wire::Import put = NewImport(wire::ImportKind::kPut);
     put.changes = *changes;
@@ -125,56 +139,83 @@ void MoveAttempt::Pump() {
 }
 
 bool MoveAttempt::HoldsBack() const {
-  return phase_ == Phase::kPasses && stalled_passes_ == 0 && pacer_.holds_back();
+  return phase_ == Phase::kPasses && !backlog_.hurries() && pacer_.holds_back();
 }
 
-void MoveAttempt::EndPass() {
-  CaughtUp(parts_.source.state().dirty().size()) ? FreezeOrWait() : StartPass();
+void MoveAttempt::EndPass() { backlog_.CaughtUp() ? FreezeOrWait() : StartPass(); }
+
+void MoveAttempt::CountProgress(uint64_t scanned_bytes) {
+  if (pass_->cursor() <= furthest_) return;
+  furthest_ = pass_->cursor();
+  parts_.metrics.progress.Increment(static_cast<double>(scanned_bytes));
 }
 
-bool MoveAttempt::CaughtUp(const kv::DirtySize& rest) {
-  const MoverOptions& options = parts_.options;
-  if (!rest.all && rest.records <= options.freeze_records && rest.bytes <= options.freeze_bytes) {
-    return true;
-  }
-  if (!rest.all && rest.bytes < least_rest_ / 4 * 3) {
-    least_rest_ = rest.bytes;
-    return false;
-  }
-  const int steps = ++stalled_passes_ / options.patient_passes;
-  parts_.source.Throttle(1U << std::min(steps, kMostThrottleSteps));
-  // A single write may be larger than the rest should be. The freeze has a time limit anyway.
-  return steps > kMostThrottleSteps && !rest.all && rest.bytes <= options.portion_bytes;
+bool MoveAttempt::Outlasts(Obstacle obstacle) {
+  const Clock::Duration now = parts_.clock.Monotonic();
+  if (!hindered_since_) hindered_since_ = now;
+  obstacle_ = std::move(obstacle);
+  if (IsPrecious() && now - *hindered_since_ < parts_.options.long_patience) return true;
+  Finish(obstacle_);
+  return false;
 }
 
 // Slow loans may overlap without end, so the wait has a limit too.
 void MoveAttempt::FreezeOrWait() {
+  const Clock::Duration now = parts_.clock.Monotonic();
+  if (now < freeze_not_before_) return PutOffFreeze(freeze_not_before_ - now);
   const absl::StatusOr<kv::ShardState::SlotsView> slots = parts_.source.state().ReadSlots();
   if (!slots.ok()) return OnReadError(slots.status());
   const auto open = kv::OldestOpenRound(portion_.slots, *slots->ownership, *slots->loans);
   if (!open) return Freeze();
   const std::chrono::milliseconds age(parts_.source.LogNowMs() - open->since_ms);
-  if (age < portion_.freeze_limit / 2) return Freeze();
-  if (age > parts_.options.loan_patience) return Finish(ObstacleOfRound(*open));
-  const Clock::Duration now = parts_.clock.Monotonic();
+  if (age < freeze_limit_ / 2) return Freeze();
+  if (age > parts_.options.loan_patience) {
+    if (Outlasts(ObstacleOfRound(*open))) PutOffFreeze();
+    return;
+  }
   if (!freeze_put_off_since_) freeze_put_off_since_ = now;
-  if (now - *freeze_put_off_since_ > parts_.options.loan_patience) return Freeze();
-  parts_.executor.PostAfter(kLongestLoanPause, lifetime_.Guard([this] { StartPass(); }));
+  now - *freeze_put_off_since_ > parts_.options.loan_patience ? Freeze() : PutOffFreeze();
+}
+
+void MoveAttempt::PutOffFreeze(Clock::Duration pause) {
+  backlog_.Release();
+  parts_.executor.PostAfter(std::min<Clock::Duration>(pause, kLongestLoanPause),
+                            lifetime_.Guard([this] { StartPass(); }));
 }
 
 void MoveAttempt::Freeze() {
   phase_ = Phase::kFreezing;
   frozen_since_ = parts_.clock.Monotonic();
-  parts_.executor.PostAfter(portion_.freeze_limit, lifetime_.Guard([this] {
-    if (phase_ == Phase::kHandingOver) return;
-    if (awaited_) return Finish(ObstacleOfRound(*awaited_));
-    Finish(Obstacle{Progress::TARGET,
-                    fmt::format("group {}, which did not take the last changes within {} ms",
-                                portion_.to, portion_.freeze_limit.count())});
-  }));
-  Log(kv::MoveStep::Kind::kFreeze, [this](raft::Index) {
-    parts_.source.Throttle(1);
+  freeze_put_off_since_.reset();
+  awaited_.reset();
+  parts_.executor.PostAfter(freeze_limit_, in_freeze_.Guard([this] { OnMissedFreeze(); }));
+  Log(kv::MoveStep::Kind::kFreeze, in_freeze_.Guard([this](raft::Index) {
+    backlog_.Release();
     AwaitLoans(kFirstLoanPause);
+  }));
+}
+
+// Another export serves the slots again. The target hears nothing of it: puts may follow a seal,
+// and the next seal replaces that one.
+void MoveAttempt::OnMissedFreeze() {
+  if (phase_ == Phase::kHandingOver) return;
+  const Obstacle slow{Progress::TARGET,
+                      fmt::format("group {}, which did not take the last changes within {} ms",
+                                  portion_.to, freeze_limit_.count())};
+  if (!Outlasts(awaited_ ? ObstacleOfRound(*awaited_) : slow)) return;
+  phase_ = Phase::kThawing;
+  in_freeze_.Renew();
+  backlog_.Release();
+  freeze_limit_ =
+      std::min(2 * freeze_limit_, parts_.options.freeze_limit * (1 << kMostFreezeDoublings));
+  Log(kv::MoveStep::Kind::kExport, [this, since = frozen_since_.value()](raft::Index index) {
+    const Clock::Duration now = parts_.clock.Monotonic();
+    parts_.metrics.freeze_seconds.Observe(std::chrono::duration<double>(now - since).count());
+    frozen_since_.reset();
+    freeze_not_before_ = now + freeze_limit_;
+    last_export_ = index;
+    phase_ = Phase::kPasses;
+    Pump();  // the last pass may have changes left
   });
 }
 
@@ -186,7 +227,7 @@ void MoveAttempt::AwaitLoans(Clock::Duration pause) {
   awaited_ = kv::OldestOpenRound(portion_.slots, *slots->ownership, *slots->loans);
   if (awaited_) {
     return parts_.executor.PostAfter(
-        pause, lifetime_.Guard([this, pause] { AwaitLoans(NextLoanPause(pause)); }));
+        pause, in_freeze_.Guard([this, pause] { AwaitLoans(NextLoanPause(pause)); }));
   }
   const absl::StatusOr<storage::SystemRecord> written = storage::ReadSystemRecord(state.engine());
   if (!written.ok()) return OnReadError(written.status());
@@ -197,7 +238,7 @@ void MoveAttempt::AwaitLoans(Clock::Duration pause) {
 void MoveAttempt::AwaitNoted(raft::Index index, Clock::Duration pause) {
   if (parts_.source.state().applied_index() < index) {
     return parts_.executor.PostAfter(
-        pause, lifetime_.Guard([this, index, pause] { AwaitNoted(index, NextLoanPause(pause)); }));
+        pause, in_freeze_.Guard([this, index, pause] { AwaitNoted(index, NextLoanPause(pause)); }));
   }
   phase_ = Phase::kLastPass;
   StartPass();
@@ -284,7 +325,7 @@ void MoveAttempt::FinishForClocks(int64_t behind_ms) {
 void MoveAttempt::Log(kv::MoveStep::Kind kind, absl::AnyInvocable<void(raft::Index)> then) {
   const kv::MoveStep step{.kind = kind,
                           .move = portion_.move,
-                          .attempt = attempt_,
+                          .attempt = last_export_,
                           .peer = kind == kv::MoveStep::Kind::kExport ? portion_.to : 0,
                           .slots = portion_.slots};
   log_.Log(step, lifetime_.Guard([this, then = std::move(then)](
@@ -305,7 +346,9 @@ void MoveAttempt::OnReadError(const absl::Status& error) {
 }
 
 void MoveAttempt::Finish(std::optional<Obstacle> obstacle) {
+  phase_ = Phase::kEnded;
   lifetime_.Renew();
+  in_freeze_.Renew();
   parts_.executor.Post(lifetime_.Guard(
       [done = std::move(done_), obstacle = std::move(obstacle)]() mutable { done(obstacle); }));
 }

@@ -4,7 +4,8 @@
 //   -> hand over
 //
 // Any answer but OK ends it. It then leaves the slots as they are: the mover serves frozen ones
-// again.
+// again. After a missed freeze, an attempt that has sent much serves the slots again by itself, and
+// goes on with its passes.
 #pragma once
 
 #include <chrono>
@@ -18,6 +19,7 @@
 #include "pkg/kv/moves/pass_reader.h"
 #include "pkg/obs/metrics.h"
 #include "pkg/routing/import_sender.h"
+#include "pkg/server/moves/backlog_control.h"
 #include "pkg/server/moves/move_pacer.h"
 #include "pkg/server/moves/move_source.h"
 #include "pkg/server/moves/step_log.h"
@@ -25,11 +27,16 @@
 
 namespace kdb::server {
 
+// A target that is silent for longer counts as stalled.
+inline constexpr std::chrono::milliseconds kNoticeableSilence{2000};
+inline constexpr int kMostFreezeDoublings = 3;
+
 struct MoveMetrics {
   explicit MoveMetrics(obs::Registry& registry);
 
   obs::Counter& slots;
   obs::Counter& bytes;
+  obs::Counter& progress;
   obs::Counter& passes;
   obs::Counter& given_up;
   obs::Histogram& freeze_seconds;
@@ -61,21 +68,28 @@ class MoveAttempt {
     uint64_t to = 0;
     std::vector<shard::Slot> slots;
     std::chrono::milliseconds freeze_limit{0};
-    bool shared_sent = false;  // the attempt before brought the target the scripts
+    bool shared_sent = false;   // the attempt before brought the target the scripts
+    std::string furthest = {};  // the cursor that failed attempts have reached
+    Clock::Duration freeze_not_before{};
   };
   // Runs once, in a task of its own. Without an obstacle the slots were handed over.
   using Done = absl::AnyInvocable<void(std::optional<Obstacle>)>;
 
   MoveAttempt(const Parts& parts, Portion portion, Done done);
-  ~MoveAttempt();
   MoveAttempt(const MoveAttempt&) = delete;
   MoveAttempt& operator=(const MoveAttempt&) = delete;
+
+  // Call it regularly: it deals with a silent target.
+  void Look();
 
   const Portion& portion() const { return portion_; }
   bool exported() const { return attempt_ != 0; }
   std::optional<Clock::Duration> frozen_since() const { return frozen_since_; }
   uint64_t keys_sent() const { return keys_sent_; }
   uint64_t bytes_sent() const { return bytes_sent_; }
+  const std::string& furthest() const { return furthest_; }
+  // What keeps it from handing over, although it goes on.
+  const Obstacle& obstacle() const { return obstacle_; }
   // How long the target has left an op unanswered, counted from its last answer.
   Clock::Duration Silence() const;
 
@@ -87,7 +101,9 @@ class MoveAttempt {
     kFreezing,
     kLastPass,
     kSealed,
-    kHandingOver
+    kThawing,
+    kHandingOver,
+    kEnded
   };
 
   // Asks whether the target can take slots, and for its time.
@@ -99,11 +115,16 @@ class MoveAttempt {
   // Whether the pass makes room for clients. One that has to catch up with them does not.
   bool HoldsBack() const;
   void EndPass();
-  // Whether to freeze with so much left. Slows clients down if the passes do not catch up.
-  bool CaughtUp(const kv::DirtySize& rest);
+  void CountProgress(uint64_t scanned_bytes);
+  bool IsPrecious() const { return exported() && bytes_sent_ >= parts_.options.precious_bytes; }
+  // True: the attempt goes on despite the obstacle. False: it has ended.
+  bool Outlasts(Obstacle obstacle);
   // Freezes, unless an old loan would keep the slots frozen for long.
   void FreezeOrWait();
+  // Starts another pass after at most `pause`.
+  void PutOffFreeze(Clock::Duration pause = Clock::Duration::max());
   void Freeze();
+  void OnMissedFreeze();
   // These two look again after `pause`, which doubles.
   void AwaitLoans(Clock::Duration pause);
   void AwaitNoted(raft::Index index, Clock::Duration pause);
@@ -124,17 +145,23 @@ class MoveAttempt {
   Done done_;
   StepLog log_;
   Lifetime lifetime_;
+  Lifetime in_freeze_;
 
   Phase phase_ = Phase::kAsking;
-  raft::Index attempt_ = 0;                 // the index of its export
+  raft::Index attempt_ = 0;      // the index of its first export, by which the target knows it
+  raft::Index last_export_ = 0;  // by which the source knows it
   std::optional<wire::SourceClock> clock_;  // nullopt: the target converts no times
   std::optional<kv::PassReader> pass_;
   int passes_ = 0;
   MovePacer pacer_;
   size_t in_flight_ = 0;
   Clock::Duration last_heard_{};
-  size_t least_rest_ = SIZE_MAX;  // in bytes, after any pass so far
-  int stalled_passes_ = 0;
+  BacklogControl backlog_{parts_.options, parts_.source, portion_.slots};
+  std::string furthest_ = portion_.furthest;
+  Obstacle obstacle_;
+  std::optional<Clock::Duration> hindered_since_;
+  std::chrono::milliseconds freeze_limit_ = portion_.freeze_limit;
+  Clock::Duration freeze_not_before_ = portion_.freeze_not_before;
   std::optional<Clock::Duration> frozen_since_;
   std::optional<Clock::Duration> freeze_put_off_since_;
   std::optional<kv::OpenRound> awaited_;  // by frozen slots

@@ -10,6 +10,7 @@
 #include "pkg/kv/moves/move_step.h"
 #include "pkg/kv/shard_state.h"
 #include "pkg/raftnode/raft_node.h"
+#include "pkg/server/moves/slot_throttle.h"
 
 namespace kdb::server {
 
@@ -19,6 +20,12 @@ struct MoverOptions {
   size_t portion_bytes = 64 << 20;  // or one slot
   size_t op_bytes = 256 << 10;      // or one record
   size_t ops_in_flight = 3;
+  // A scan catches up when the changed keys take this much memory. Four times as much throttles.
+  size_t catch_up_bytes = 2 << 20;
+  // An attempt that has sent this much outlasts a missed freeze, an old loan or a silent target,
+  // for up to `long_patience`. A smaller one gives way to other moves.
+  size_t precious_bytes = 8 << 20;
+  std::chrono::milliseconds long_patience{300'000};
   // The slots are frozen when no more than this is left to send.
   size_t freeze_records = 1000;
   size_t freeze_bytes = 1 << 20;
@@ -26,7 +33,7 @@ struct MoverOptions {
   std::chrono::milliseconds freeze_limit{500};
   // An attempt waits this long for an old loan before it freezes. A dead proxy's loan ends sooner.
   std::chrono::milliseconds loan_patience{3000};
-  int patient_passes = 5;  // that may fail to shrink the rest before clients are slowed down
+  int patient_passes = 5;  // that may fail to shrink the rest before writers are throttled
   std::chrono::milliseconds max_skew{1000};  // between both groups' log times, once converted
   std::chrono::milliseconds look_every{100};
 };
@@ -45,8 +52,7 @@ class MoveSource {
   // Relates log time to the members' clocks.
   virtual exec::LogCalendar Calendar() = 0;
   virtual bool DiskIsShort() const = 0;
-  // From now on only one write batch in `one_in` is taken; the others are answered `busy`.
-  virtual void Throttle(uint32_t one_in) = 0;
+  virtual SlotThrottle& throttle() = 0;
   // The state cannot be read, and the replica must not go on.
   virtual void OnUnreadable(const absl::Status& why) = 0;
 };

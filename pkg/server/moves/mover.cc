@@ -17,9 +17,7 @@ constexpr milliseconds kFirstRetry{100};
 constexpr milliseconds kLongestRetry{3200};
 constexpr milliseconds kRetryAfterDamage{60'000};
 constexpr milliseconds kRateWindow{3000};
-constexpr milliseconds kNoticeableSilence{2000};
-constexpr int kMostFreezeDoublings = 3;
-constexpr int kRestPerFreeze = 3;  // the rest between two portions, in durations of the last freeze
+constexpr int kRestPerFreeze = 3;  // the rest between two freezes, in durations of the last freeze
 constexpr milliseconds kLongestThaw{250};
 
 // The engine compresses and does not count what is still in memory, so this is a rough guess.
@@ -109,6 +107,7 @@ void Mover::Act(const MoveFacts& facts, const kv::ShardState::SlotsView& view) {
   }
   exec::SlotSet attempted;
   if (attempt_ != nullptr) {
+    attempt_->Look();
     for (shard::Slot slot : attempt_->portion().slots) attempted.set(slot);
   }
   if (!logging_) {
@@ -182,8 +181,7 @@ void Mover::OnAnnounced(const HandedOver& handed_over, const absl::Status& statu
       const Clock::Duration now = parts_.clock.Monotonic();
       const auto rest =
           std::min<Clock::Duration>(kRestPerFreeze * (now - *frozen_since_), kLongestThaw);
-      history.attempt_not_before = now + rest;
-      parts_.executor.PostAfter(rest, in_term_.Guard([this] { Look(); }));
+      history.freeze_not_before = now + rest;
     }
     NoteThaw();
     parts_.logger->info("move {}: group {} owns slots {}", handed_over.move, handed_over.to,
@@ -218,7 +216,8 @@ void Mover::StartAttempt(const MoveFacts& facts, const kv::ShardState::SlotsView
                            metrics_},
         MoveAttempt::Portion{move.index(), move.to(), std::move(slots),
                              options_.freeze_limit * (1 << misses),
-                             shared_sent_ == MoveId(move.index(), move.to())},
+                             shared_sent_ == MoveId(move.index(), move.to()), history.furthest,
+                             history.freeze_not_before},
         [this](const std::optional<Obstacle>& obstacle) {
           EndAttempt(obstacle);
           Look();
@@ -232,6 +231,7 @@ void Mover::EndAttempt(const std::optional<Obstacle>& obstacle) {
   const MoveId id(attempt->portion().move, attempt->portion().to);
   History& history = history_[id];
   history.bytes_sent += attempt->bytes_sent();
+  history.furthest = obstacle ? attempt->furthest() : std::string();
   frozen_since_ = attempt->frozen_since();
   if (!obstacle) {
     metrics_.slots.Increment(static_cast<double>(attempt->portion().slots.size()));
@@ -306,7 +306,7 @@ void Mover::FillProgress(const MoveId& id, metapb::MoveProgress& progress) {
 
   Clock::Duration silence = attempted ? attempt_->Silence() : Clock::Duration::zero();
   if (id == unannounced_ && announcing_since_) silence = now - *announcing_since_;
-  Obstacle obstacle = attempted && attempt_->exported() ? Obstacle() : history.obstacle;
+  Obstacle obstacle = attempted && attempt_->exported() ? attempt_->obstacle() : history.obstacle;
   if (parts_.source.state().stats().apply_level < kMoveLevel) {
     obstacle = ObstacleAtTarget(parts_.gid, absl::UnimplementedError(""));
   } else if (IsAbandoned(id.second)) {
@@ -324,8 +324,9 @@ void Mover::FillProgress(const MoveId& id, metapb::MoveProgress& progress) {
 
 routing::ImportSender& Mover::Sender() {
   if (sender_ == nullptr) {
-    sender_ = std::make_unique<routing::ImportSender>(parts_.links, parts_.executor, parts_.clock,
-                                                      Random(random_.Next()));
+    sender_ =
+        std::make_unique<routing::ImportSender>(parts_.links, parts_.executor, parts_.clock,
+                                                Random(random_.Next()), options_.long_patience);
     sender_->SetCatalog(table_);
   }
   return *sender_;

@@ -53,10 +53,12 @@ class Mover {
     uint64_t keys_sent = 0;  // by attempts that succeeded
     uint64_t bytes_sent = 0;
     std::deque<std::pair<Clock::Duration, uint64_t>> samples;  // of bytes_sent, for the rate
+    std::string furthest;  // the cursor that attempts have reached since the last handover
     Obstacle obstacle;
     int failures = 0;  // in a row
     int missed_freezes = 0;
     Clock::Duration attempt_not_before{};
+    Clock::Duration freeze_not_before{};
     // Clients wait for the announcement, so the pause after a failed attempt does not delay it.
     Clock::Duration announce_not_before{};
   };

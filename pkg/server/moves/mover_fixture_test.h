@@ -51,19 +51,19 @@ class FakeGroup final : public MoveSource {
                  kv::EncodeBatchStamp({.right_from_ms = calendar.right_from_ms()}) + batch);
   }
   // The reply to a command of one key, which is its first argument unless given. Empty: the group
-  // does not serve its slot.
+  // does not serve its slot, or throttles it.
   std::string Run(const wire::CommandArgs& args, std::string_view key = {}) {
     wire::Op op;
     op.resume = true;
     op.slots = {shard::SlotOf(key.empty() ? args.at(1) : key)};
     op.commands.push_back(args);
-    return RunOp(op, /*may_borrow=*/false);
+    return RunOp(op);
   }
   // Returns the answer to an op of a loan.
   std::string RunInternal(const wire::CommandArgs& args) {
     wire::Op op;
     op.commands.push_back(args);
-    return RunOp(op, /*may_borrow=*/true);
+    return RunOp(op);
   }
   kv::SlotState StateOf(shard::Slot slot) const {
     return state_->ReadSlots()->ownership->records[slot].state;
@@ -83,7 +83,7 @@ class FakeGroup final : public MoveSource {
   int64_t LogNowMs() override { return calendar.LogOf(clock.WallMillis()); }
   exec::LogCalendar Calendar() override { return calendar; }
   bool DiskIsShort() const override { return disk_short; }
-  void Throttle(uint32_t value) override { one_in = value; }
+  SlotThrottle& throttle() override { return throttle_; }
   void OnUnreadable(const absl::Status& why) override { on_unreadable(why); }
 
   testing::FakeClock clock;
@@ -99,22 +99,23 @@ class FakeGroup final : public MoveSource {
   std::function<void(const absl::Status&)> on_unreadable = [](const absl::Status& why) {
     ADD_FAILURE() << why;
   };
-  uint32_t one_in = 1;
   std::vector<kv::MoveStep::Kind> steps;
   std::vector<metapb::MoveReport> reports;
 
  private:
-  std::string RunOp(const wire::Op& op, bool may_borrow) {
+  std::string RunOp(const wire::Op& op) {
     wire::BatchBuilder batch;
     batch.AddOp(op);
     ++seq_;
-    const Payload reply =
-        Apply(kv::EntryKind::kBatch, batch.Finish({session_, seq_, seq_, may_borrow, may_borrow}));
+    std::string bytes = batch.Finish({session_, seq_, seq_, true, true, true});
+    EXPECT_TRUE(throttle_.Admit(std::string(bytes), &bytes));
+    const Payload reply = Apply(kv::EntryKind::kBatch, bytes);
     return std::string(wire::DecodeBatchReply(reply.view())->results.at(0).reply);
   }
 
   testing::SimLoop& loop_;
   std::unique_ptr<kv::ShardState> state_;
+  SlotThrottle throttle_;
   uint64_t session_ = 0;
   uint64_t seq_ = 0;
 };
@@ -167,7 +168,8 @@ class FakeLink final : public routing::ShardLink {
 // Three groups; group 1 owns all slots. The fixture plays meta.
 class MoverTest : public ::testing::Test, private routing::ShardLinkFactory {
  protected:
-  MoverTest() {
+  explicit MoverTest(const MoverOptions& options = {
+                         .portion_slots = 2, .op_bytes = 300, .freeze_records = 3}) {
     for (uint64_t gid : {1, 2, 3}) {
       groups_[gid] = std::make_unique<FakeGroup>(loop_, gid);
       catalog::Group& listed = *catalog_.add_groups();
@@ -175,18 +177,18 @@ class MoverTest : public ::testing::Test, private routing::ShardLinkFactory {
       listed.set_state(catalog::Group::JOINED);
       listed.add_members()->set_address("kv:" + std::to_string(gid));
       movers_[gid] = std::make_unique<Mover>(
-          MoverOptions{.portion_slots = 2, .op_bytes = 300, .freeze_records = 3},
-          Mover::Parts{.gid = gid,
-                       .source = group(gid),
-                       .links = *this,
-                       .executor = *executor_,
-                       .clock = group(gid).clock,
-                       .metrics = group(gid).metrics,
-                       .logger = obs::NullLogger(),
-                       .on_report = [this, gid](auto reports, bool) {
-                         group(gid).reports = std::move(reports);
-                         loop_.After(FakeGroup::kCommitTime, [this, gid] { TakeReports(gid); });
-                       }});
+          options, Mover::Parts{.gid = gid,
+                                .source = group(gid),
+                                .links = *this,
+                                .executor = *executor_,
+                                .clock = group(gid).clock,
+                                .metrics = group(gid).metrics,
+                                .logger = obs::NullLogger(),
+                                .on_report = [this, gid](auto reports, bool) {
+                                  group(gid).reports = std::move(reports);
+                                  loop_.After(FakeGroup::kCommitTime,
+                                              [this, gid] { TakeReports(gid); });
+                                }});
     }
     kv::OwnSlots all{.slots = {}, .epoch = 1, .assignment = 1};
     for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) all.slots.push_back(slot);

@@ -215,19 +215,19 @@ TEST_F(MoverTest, ACancelKeepsWhatWasHandedOverAndDropsTheRest) {
 }
 
 TEST_F(MoverTest, WritesThatOutrunThePassesAreSlowedDownAndTheMoveEnds) {
-  uint32_t slowest = 1;
+  bool throttled = false;
   int written = 0;
   Plan(2, {"a"});
   for (int ms = 0; ms < 5000 && !catalog_.moves().empty(); ++ms) {
-    slowest = std::max(slowest, group(1).one_in);
+    throttled |= group(1).throttle().active();
     for (int i = 0; i < 8; ++i) {
       written += group(1).Run({"INCR", fmt::format("{{a}}{}", i)}).empty() || i > 0 ? 0 : 1;
     }
     loop_.RunFor(1ms);
   }
   ASSERT_TRUE(catalog_.moves().empty());
-  EXPECT_EQ(slowest, 8);
-  EXPECT_EQ(group(1).one_in, 1);
+  EXPECT_TRUE(throttled);
+  EXPECT_FALSE(group(1).throttle().active());
   EXPECT_EQ(group(2).Run({"INCR", "{a}0"}), fmt::format(":{}\r\n", written + 1));
 }
 

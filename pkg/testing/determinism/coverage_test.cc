@@ -35,7 +35,7 @@ constexpr wire::ResultCode kResults[] = {
     wire::ResultCode::kMoved,     wire::ResultCode::kNotOwner,   wire::ResultCode::kFrozen,
     wire::ResultCode::kLate,      wire::ResultCode::kByIndex,    wire::ResultCode::kDeferred,
     wire::ResultCode::kPublished, wire::ResultCode::kUnfinished, wire::ResultCode::kHeld,
-    wire::ResultCode::kNeeds};
+    wire::ResultCode::kNeeds,     wire::ResultCode::kThrottled};
 constexpr std::pair<wire::LoanKind, wire::LoanCode> kLoanAnswers[] = {
     {wire::LoanKind::kLend, wire::LoanCode::kDone},
     {wire::LoanKind::kLend, wire::LoanCode::kBusy},

@@ -138,7 +138,10 @@ wire::BatchReply LogGenerator::Send(std::vector<wire::Op> ops, size_t op_memory)
       level() >= kLoanLevel && (std::ranges::any_of(ops, needs_loans) || !random_.OneIn(4));
   const bool may_step = level() >= kStepLevel &&
                         (may_borrow || std::ranges::any_of(ops, needs_steps) || !random_.OneIn(8));
-  return SendAs({session.id, session.seq, ack_below, may_step, may_borrow}, ops, op_memory);
+  const bool may_throttle = may_borrow && level() >= kThrottleLevel && session.seq % 2 == 0;
+  if (may_throttle && session.seq % 8 == 0 && ops.size() > 1) ops.back().throttled = true;
+  return SendAs({session.id, session.seq, ack_below, may_step, may_borrow, may_throttle}, ops,
+                op_memory);
 }
 
 wire::BatchReply LogGenerator::SendAs(const wire::BatchHeader& header,

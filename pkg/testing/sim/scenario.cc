@@ -141,6 +141,8 @@ Scenario Scenario::FromSeed(uint64_t seed) {
   s.cold = seed > 1500 && random.OneIn(3);
   s.rollbacks = random.OneIn(6) && seed > 2000;
   if (random.OneIn(2)) s.finalize_after = OneOf(random, {seconds(0), seconds(3)});
+  s.mover.catch_up_bytes = OneOf<size_t>(random, {20, 200, 2 << 20});
+  s.mover.precious_bytes = OneOf<size_t>(random, {0, 8 << 20});
   if (seed > 1500 && seed % 2 == 0) s.replica.hash_check.range_bytes = 1 + seed % 5 * 5000;
   return s;
 }

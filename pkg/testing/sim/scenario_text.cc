@@ -86,6 +86,8 @@ void VisitSettings(Scenario& s, Visit visit) {
   visit("op-bytes", s.mover.op_bytes);
   visit("freeze-records", s.mover.freeze_records);
   visit("freeze-limit", s.mover.freeze_limit);
+  visit("catch-up-bytes", s.mover.catch_up_bytes);
+  visit("precious-bytes", s.mover.precious_bytes);
   visit("dirty-bytes", s.replica.shard.local.max_dirty_bytes);
   visit("batch-budget", s.replica.shard.rules.batch_budget_bytes);
   visit("queues", s.queues);

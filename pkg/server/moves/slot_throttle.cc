@@ -1,0 +1,113 @@
+#include "pkg/server/moves/slot_throttle.h"
+
+#include <algorithm>
+#include <chrono>
+
+#include "pkg/exec/keyspace/ordered_scan.h"
+#include "pkg/redis/command.h"
+
+namespace kdb::server {
+namespace {
+
+// A proxy retries after up to 20 ms, so credit must keep for that long.
+constexpr double kMostSavedCredit = 1 << 20;
+constexpr double kLeastSurcharge = 100;
+// Writers still advance if the changes come from elsewhere, such as cross-shard transactions.
+constexpr double kMostSurcharge = 128 << 10;
+constexpr double kFadePerGrant = 31.0 / 32;
+constexpr std::chrono::microseconds kRestPerDeletedKey{100};
+
+// A flush only shortens the move, and the other commands for all groups change no slot.
+bool ChangesRecords(const wire::CommandArgs& args) {
+  const redis::Command* command = nullptr;
+  return exec::ResolveOnShard(args, &command).ok() && redis::Writes(*command) &&
+         command->route != redis::Route::kAllGroups;
+}
+
+// The op keeps its place in the session, and takes almost no room in the log.
+wire::Op ThrottledInPlaceOf(const wire::Op& op) {
+  wire::Op marked;
+  marked.slots = op.slots;
+  marked.may_defer = op.may_defer;
+  marked.throttled = true;
+  return marked;
+}
+
+}  // namespace
+
+void SlotThrottle::Start(std::span<const shard::Slot> slots) {
+  MutexLock lock(mu_);
+  slots_.reset();
+  for (const shard::Slot slot : slots) slots_.set(slot);
+  credit_ = recent_ops_ = recent_excess_ = 0;
+  surcharge_ = kLeastSurcharge;
+  active_ = true;
+}
+
+bool SlotThrottle::Covers(shard::Slot slot) const {
+  MutexLock lock(mu_);
+  return active_ && slots_[slot];
+}
+
+void SlotThrottle::Grant(uint64_t weight, uint64_t noted) {
+  const auto granted = static_cast<double>(weight);
+  MutexLock lock(mu_);
+  credit_ = std::min(credit_, kMostSavedCredit) + granted;
+  if (recent_ops_ == 0) return;  // those changes were admitted before the start
+  recent_excess_ += static_cast<double>(noted);
+  surcharge_ = std::clamp(recent_excess_ / recent_ops_, kLeastSurcharge, kMostSurcharge);
+  recent_ops_ *= kFadePerGrant;
+  recent_excess_ *= kFadePerGrant;
+}
+
+bool SlotThrottle::Admit(std::string_view batch, std::string* rewritten) {
+  if (!active_) return true;
+  absl::StatusOr<wire::Batch> decoded = wire::DecodeBatch(batch);
+  if (!decoded.ok()) return true;  // apply says so
+  bool any_marked = false;
+  {
+    MutexLock lock(mu_);
+    const bool had_credit = credit_ > 0;
+    for (wire::Op& op : decoded->ops) {
+      if (!CoversLocked(op)) continue;
+      if (decoded->header.may_throttle && credit_ <= 0) {
+        op = ThrottledInPlaceOf(op);
+        any_marked = true;
+      } else if (had_credit) {
+        ChargeLocked(op);
+      } else {
+        return false;
+      }
+    }
+  }
+  if (!any_marked) return true;
+  wire::BatchBuilder builder;
+  for (const wire::Op& op : decoded->ops) builder.AddOp(op);
+  *rewritten = builder.Finish(decoded->header);
+  return true;
+}
+
+// The ops of loans and imports name no slots, so they always pass.
+bool SlotThrottle::CoversLocked(const wire::Op& op) const {
+  for (const uint16_t slot : op.slots) {
+    if (slot < shard::kSlots && slots_[slot])
+      return std::ranges::any_of(op.commands, ChangesRecords);
+  }
+  return false;
+}
+
+void SlotThrottle::ChargeLocked(const wire::Op& op) {
+  size_t bytes = 0;
+  for (const wire::CommandArgs& args : op.commands) {
+    for (const std::string_view arg : args) bytes += arg.size();
+  }
+  credit_ -= static_cast<double>(bytes) + surcharge_;
+  recent_excess_ -= static_cast<double>(bytes);
+  ++recent_ops_;
+}
+
+Clock::Duration SlotThrottle::RestAfterDeleting(uint64_t keys) const {
+  return kRestPerDeletedKey * static_cast<int64_t>(active_ ? keys : 0);
+}
+
+}  // namespace kdb::server
