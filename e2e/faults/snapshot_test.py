@@ -4,6 +4,8 @@ The log is kept short, the state is made large and its transfer slow, so that th
 the one who serves. At the end the follower leads, and every key is read from it.
 """
 
+import pathlib
+import re
 import signal
 
 from e2e.harness import Load, run
@@ -38,6 +40,23 @@ def start_fetching(cluster, follower):
     raise Failure("the snapshot was fetched too fast to be disturbed: nothing is proved")
 
 
+def outdate_while_it_fetches(test, cluster, follower):
+    """The leader cuts the log behind the snapshot. The next snapshot keeps what is unchanged."""
+    for _ in range(3):  # a compaction or a new leader may leave nothing to keep
+        start_fetching(cluster, follower)
+        log = pathlib.Path(cluster.process(follower)["log"])
+        start = log.read_bytes().rindex(b"fetching snapshot")
+        seconds = catch_up(cluster, follower, fall_behind(cluster, follower))
+        lines = log.read_bytes()[start:].partition(b"installed the snapshot")[0]
+        present: dict[bytes, int] = {}
+        for snapshot_id, count in re.findall(rb"fetching snapshot (\w+) .* (\d+) already present", lines):
+            present.setdefault(snapshot_id, int(count))
+        if kept := max(present.values()) - next(iter(present.values())):
+            test.say(f"{follower} kept {kept >> 20} MiB for a newer snapshot, and caught up in {seconds:.1f} s")
+            return
+    raise Failure("every snapshot was fetched from its beginning")
+
+
 def kill_while_it_fetches(test, cluster, follower):
     """The one who fetches, or the one who serves."""
     fetched = start_fetching(cluster, follower)
@@ -56,8 +75,7 @@ def snapshot(test):
             fill(cluster.redis_ports()[0], "base", 48)
             leader = cluster.leader()["name"]
             follower = test.random.choice([n for n in cluster.names("kv") if n != leader])
-            seconds = catch_up(cluster, follower, fall_behind(cluster, follower))
-            test.say(f"{follower} caught up by a snapshot in {seconds:.1f} s")
+            outdate_while_it_fetches(test, cluster, follower)
             for _ in range(test.args.rounds):
                 kill_while_it_fetches(test, cluster, follower)
             summary = load.stop()

@@ -148,7 +148,7 @@ void Fetcher::VerifyNext() {
   executor_.Post([this, attempt = attempts_] {
     if (!IsPresent(attempt)) return;
     const absl::Status verified = receiver_.VerifyOrCommit();
-    if (absl::IsDataLoss(verified)) return GiveUpDamaged(verified);
+    if (absl::IsDataLoss(verified) && receiver_.damaged()) return GiveUpDamaged(verified);
     if (!verified.ok()) return GiveUp(verified);
     receiver_.done() ? Fetched() : VerifyNext();
   });

@@ -96,7 +96,8 @@ TEST_F(KeptFilesTest, AVerifiedFileIsNotReadAgain) {
   ASSERT_EQ(Connect(1 + 3), absl::OkStatus());
   NewSender();
   ours_.faults().Fail(FsOp::kOpen, "/1.sst", 0, absl::InternalError("read again"));
-  EXPECT_EQ(PartsToFinish(), 6);
+  EXPECT_EQ(Connect(), absl::OkStatus());
+  EXPECT_TRUE(receiver_->done());
 }
 
 TEST_F(KeptFilesTest, ADamagedFileIsNoticedOnArrivalAndReported) {
@@ -116,6 +117,7 @@ TEST_F(KeptFilesTest, FilesOfAnEarlierProcessAreVerified) {
   ASSERT_TRUE(absl::IsDataLoss(Connect()));
   EXPECT_FALSE(*ours_.Exists(paths_.intent()));
   EXPECT_EQ(PartsToFinish(), 3);
+  EXPECT_EQ(damaged_id_, "") << "the sender would read its whole copy";
 }
 
 TEST_F(KeptFilesTest, TheInstalledSnapshotGivesTheFilesThatItStillHas) {

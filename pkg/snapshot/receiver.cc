@@ -107,7 +107,10 @@ absl::StatusOr<Receiver::Requests> Receiver::Take(const raftpb::SnapshotData& da
     return s;
   }
   if (staging_->IsWhole(next.file)) {
-    KDB_RETURN_IF_ERROR(VerifyFile(next.file));
+    const absl::Status verified = VerifyFile(next.file);
+    // Only a file that has just arrived casts doubt on the sender's copy.
+    KDB_RETURN_IF_ERROR(absl::IsDataLoss(verified) && staging_ != nullptr ? Blame(verified)
+                                                                          : verified);
     if (staging_->next()) KDB_RETURN_IF_ERROR(CheckRoom());
   }
   return Ask();
@@ -159,8 +162,8 @@ absl::Status Receiver::VerifyOrCommit() {
 // A damaged file is fetched again, and the others stay.
 absl::Status Receiver::VerifyFile(int file) {
   absl::Status verified = staging_->VerifyFile(file);
-  if (verified.ok()) return verified;
-  return absl::IsDataLoss(verified) ? Blame(verified) : Refuse(verified);
+  if (verified.ok() || absl::IsDataLoss(verified)) return verified;
+  return Refuse(verified);
 }
 
 absl::Status Receiver::Refuse(const absl::Status& wrong) {

@@ -186,7 +186,7 @@ TEST_F(SnapshotTest, FilesOfAnotherSnapshotAreNotMixedIn) {
   }
   auto staging = *Staging::Open(*fs_, paths_, MakeManifest());
   EXPECT_EQ(staging->next(), (Staging::Position{}));
-  EXPECT_THAT(*fs_->List(paths_.incoming()), ElementsAre("SNAPSHOT"));
+  EXPECT_THAT(*fs_->List(paths_.incoming()), ElementsAre("SNAPSHOT", "f2"));  // f2 is empty
 }
 
 TEST_F(SnapshotTest, BytesBeyondAFilesEndAreRefused) {
