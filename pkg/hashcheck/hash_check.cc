@@ -27,7 +27,7 @@ HashCheck::HashCheck(const HashCheckOptions& options, Executor& executor, const 
                                     "On the leader: hash checks in which no quorum agreed")),
       checked_index_(metrics.AddGauge(
           "kdb_hash_checked_index",
-          "Index of the last log entry at which a hash check found this replica correct")),
+          "Index of the last log entry at which a hash check found its range correct here")),
       last_end_(clock.Monotonic()),
       report_(executor, options.bytes_per_second),
       role_(executor) {}
@@ -166,6 +166,7 @@ void HashCheck::Lead(const raft::RaftStatus& status) {
     const bool due = room_ && scan_ == nullptr && clock_.Monotonic() - last_end_ >= PauseLocked();
     if (!verdict && !due) return;
     if (!verdict && open && DifferLocked()) GiveUpLocked();  // the next check takes its place
+    if (!verdict && open) next_start_.reset();               // no quorum has judged this range
     proposing_ = true;
   }
   auto done = [this](bool) {
@@ -222,6 +223,7 @@ bool HashCheck::DifferLocked() const {
 
 void HashCheck::GiveUpLocked() {
   judged_ = own_.index;
+  next_start_.reset();  // the range is repeated, so the alert lasts as long as the difference
   undecided_.Increment();
   logger_->error(
       "the group's hash check: as of log entry {}, the members' states differ and no majority "

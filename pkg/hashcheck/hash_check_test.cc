@@ -440,5 +440,18 @@ TEST_F(RangeCheckTest, ARangeThatTheLeaderCouldNotReadIsRepeated) {
   EXPECT_EQ(starts_.at(2), starts_.at(1));
 }
 
+TEST_F(RangeCheckTest, AnUndecidedRangeIsRepeated) {
+  for (raft::NodeId id : kMembers) Put(id, "key500", std::to_string(id));
+  RunFor(every_ + seconds(15));
+  EXPECT_EQ(starts_.at(2), starts_.at(1));
+  EXPECT_EQ(Count(1, "kdb_hash_checks_undecided_total"), 2);
+}
+
+TEST_F(RangeCheckTest, ARangeWithoutAQuorumOfAnswersIsRepeated) {
+  nodes_[2].reachable = nodes_[3].reachable = false;
+  RunFor(every_ + seconds(15));
+  EXPECT_EQ(starts_.at(2), starts_.at(1));
+}
+
 }  // namespace
 }  // namespace kdb::hashcheck
