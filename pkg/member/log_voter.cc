@@ -54,15 +54,21 @@ class ClosedEngine final : public storage::Engine {
 // it is never cut past the start.
 class SkippingMachine final : public raftnode::StateMachine {
  public:
-  SkippingMachine(raftnode::AppliedState start, size_t max_bytes)
-      : persisted_(start.index), max_bytes_(max_bytes), applied_(std::move(start)) {}
+  SkippingMachine(raftnode::AppliedState start, const raftnode::Options& options)
+      : persisted_(start.index),
+        max_bytes_(options.log_hold_bytes),
+        max_entries_(options.log_hold_entries),
+        applied_(std::move(start)) {}
 
   raftnode::AppliedState applied() const override { return applied_; }
   absl::Status Apply(std::span<const raftnode::CommittedEntry> entries,
                      std::vector<Payload>* results) override {
     for (const raftnode::CommittedEntry& committed : entries) {
       bytes_ += raft::EntryBytes(committed.entry);
-      if (bytes_ > max_bytes_) return absl::FailedPreconditionError("its log has reached log-hold");
+      if (bytes_ > max_bytes_ || committed.entry.index - persisted_ > max_entries_) {
+        return absl::FailedPreconditionError(
+            "its log has reached the limit of log retention (log-hold)");
+      }
       applied_.index = committed.entry.index;
       applied_.term = committed.entry.term;
       if (committed.membership != nullptr) applied_.membership = *committed.membership;
@@ -76,6 +82,7 @@ class SkippingMachine final : public raftnode::StateMachine {
  private:
   const raft::Index persisted_;
   const size_t max_bytes_;
+  const uint64_t max_entries_;  // the log's index is in memory
   raftnode::AppliedState applied_;
   size_t bytes_ = 0;
 };
@@ -105,7 +112,7 @@ class LogVoter final : public Replica {
   LogVoter(const datadir::Identity& identity, const raftnode::AppliedState& start,
            const raftnode::Options& options, const ReplicaEnvironment& env)
       : Replica(*identity.birth, identity.self()->id(), env, {.every = {}}, /*ready_lag=*/0),
-        machine_(start, options.log_hold_bytes) {}
+        machine_(start, options) {}
 
   void ProposeHash(const std::optional<raft::StateHash>&, std::function<void(bool)> done) override {
     done(false);
