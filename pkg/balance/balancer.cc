@@ -10,16 +10,23 @@ namespace {
 constexpr size_t kMaxHistory = 150;  // 25 hours with the default options
 constexpr size_t kMaxSources = 8;
 constexpr int kRestsToWatch = 4;
+constexpr double kLeastOverload = 200'000;  // a fifth of a core
 
-// A flush can change a small cluster's shares, and must not move a slot.
-Shares ReliableShares(SlotWeights measured) {
-  if (TotalOf(measured).bytes < kSmallCluster) {
-    for (Weight& weight : measured) weight.bytes = 0;
+// A flush can change a small cluster's shares, and must not move a slot. An idle cluster's load
+// must not decide where its bytes go.
+Shares ReliableShares(SlotWeights measured, const shard::SlotGroups& owners) {
+  const bool small = TotalOf(measured).bytes < kSmallCluster;
+  bool idle = true;
+  for (const auto& [gid, sum] : SumByGroup(measured, owners)) idle &= sum.load < kLeastOverload;
+  for (Weight& weight : measured) {
+    if (small) weight.bytes = 0;
+    if (idle) weight.load = 0;
   }
   return SharesOf(measured);
 }
 
-bool IsOverload(const Weight& share, size_t groups) {
+bool IsOverload(Weight share, const Shares& all, size_t groups) {
+  if (share.load * all.total.load < kLeastOverload) share.load = 0;
   return share.score() * static_cast<double>(groups) > kOverload;
 }
 
@@ -27,14 +34,15 @@ bool IsOverload(const Weight& share, size_t groups) {
 
 Verdict Balancer::Look(SteadyTime now, const Situation& situation) {
   Record(now, situation.measured);
-  const Shares shares = ReliableShares(smoothed_);
+  const Shares shares = ReliableShares(smoothed_, situation.owners);
   const GroupWeights sums = SumByGroup(shares.slots, situation.owners);
   // The average alone would stretch a short burst into a long overload.
-  const GroupWeights present =
-      SumByGroup(ReliableShares(situation.measured).slots, situation.owners);
+  const Shares present = ReliableShares(situation.measured, situation.owners);
+  const GroupWeights present_sums = SumByGroup(present.slots, situation.owners);
   std::vector<std::pair<double, uint64_t>> due;
   for (const auto& [gid, sum] : sums) {
-    if (!IsOverload(sum, sums.size()) || !IsOverload(present.at(gid), sums.size())) {
+    if (!IsOverload(sum, shares, sums.size()) ||
+        !IsOverload(present_sums.at(gid), present, sums.size())) {
       overloaded_since_.erase(gid);
     } else if (now - overloaded_since_.try_emplace(gid, now).first->second >= options_.after) {
       due.emplace_back(sum.score(), gid);
@@ -70,14 +78,14 @@ void Balancer::Record(SteadyTime now, const SlotWeights& measured) {
   }
   if (!history_.empty() && now - history_.back().first < options_.after) return;
   if (history_.size() == kMaxHistory) history_.pop_front();
-  history_.emplace_back(now, ReliableShares(smoothed_));
+  history_.emplace_back(now, SharesOf(smoothed_));
 }
 
 Verdict Balancer::Relieve(const Situation& situation, const Shares& shares, uint64_t gid) const {
   const GroupWeights sums = SumByGroup(shares.slots, situation.owners);
   const Weight share = sums.at(gid);
   const auto allowed = [&](const shard::PlannedMove& move) {
-    if (relieved_.contains(move.to) && !IsOverload({.bytes = share.bytes}, sums.size())) {
+    if (relieved_.contains(move.to) && !IsOverload({.bytes = share.bytes}, shares, sums.size())) {
       return false;
     }
     return !WouldHaveOverloaded(move, situation.owners, shares.total.load,
@@ -91,7 +99,7 @@ Verdict Balancer::Relieve(const Situation& situation, const Shares& shares, uint
             .heavy = shares.heavy};
   }
   for (shard::Slot slot : HeaviestFirst(shares, SlotsOwnedBy(situation.owners, gid))) {
-    if (!IsOverload(shares.slots[slot], sums.size())) continue;
+    if (!IsOverload(shares.slots[slot], shares, sums.size())) continue;
     return {.kind = Verdict::Kind::kSlotTooHeavy,
             .gid = gid,
             .share = shares.slots[slot],

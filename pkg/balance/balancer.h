@@ -21,7 +21,7 @@ struct BalancerOptions {
   std::chrono::milliseconds rest = std::chrono::hours(6);      // of a slot that has moved
 };
 
-// A group is overloaded above this multiple of the mean.
+// A group is overloaded above this multiple of the mean, but never by less than a fifth of a core.
 inline constexpr double kOverload = 1.2;
 
 struct Verdict {

@@ -36,7 +36,7 @@ class BalancerTest : public ::testing::Test {
 };
 
 TEST_F(BalancerTest, MovesTheNeighbourAfterTenMinutes) {
-  const SlotWeights weights = WithDatabases({{1, kLoaded}, {2, kLoaded * 1.1}});
+  const SlotWeights weights = WithDatabases({{1, kLoaded * 2}, {2, kLoaded * 2.2}});
   EXPECT_EQ(Watch(10, weights).kind, Kind::kWatching);
   EXPECT_THAT(Watch(1, weights).relief.move.slots, ::testing::ElementsAre(64));
   EXPECT_EQ(Watch(60, weights).kind, Kind::kBalanced);
@@ -62,6 +62,23 @@ TEST_F(BalancerTest, BurstsAndInterruptionsStartTheWaitAgain) {
 
 TEST_F(BalancerTest, LeavesASmallIdleClusterAlone) {
   EXPECT_EQ(Watch(11, EqualDatabases(5, {1e6, 100, 2000})).kind, Kind::kTooSmall);
+}
+
+TEST_F(BalancerTest, ALoadBelowAFifthOfACoreIsNoOverload) {
+  const auto watch = [this](double load) {
+    return Watch(60, WithDatabases({{1, kLarge + Weight{.load = load}},
+                                    {9, kLarge + Weight{.load = load / 4}}}))
+        .kind;
+  };
+  EXPECT_EQ(watch(10'000), Kind::kBalanced);
+  EXPECT_EQ(watch(190'000), Kind::kBalanced);
+  EXPECT_EQ(watch(210'000), Kind::kSlotTooHeavy);
+}
+
+TEST_F(BalancerTest, ASmallLoadDoesNotKeepBytesFromMoving) {
+  Watch(60,
+        WithDatabases({{0, {.load = 10'000}}, {1, kLarge}, {2, kLarge}, {9, {.load = 194'000}}}));
+  EXPECT_EQ(moves_, 1);
 }
 
 TEST_F(BalancerTest, NamesASlotThatIsTooHeavy) {
@@ -92,15 +109,15 @@ TEST_F(BalancerTest, DoesNotOverfillTheFirstTarget) {
 TEST_F(BalancerTest, DayAndNightDoNotSendSlotsBackAndForth) {
   for (int day = 0; day < 3; ++day) {
     moves_ = 0;
-    Watch(12 * 60, WithDatabases({{0, kLoaded * 2}, {1, kLoaded}}));
-    Watch(12 * 60, WithDatabases({{0, kLoaded * 2}, {9, kLoaded}}));
+    Watch(12 * 60, WithDatabases({{0, kLoaded * 4}, {1, kLoaded * 2}}));
+    Watch(12 * 60, WithDatabases({{0, kLoaded * 4}, {9, kLoaded * 2}}));
     EXPECT_EQ(moves_ > 0, day == 0) << day;
   }
 }
 
 TEST_F(BalancerTest, ASuccessorWatchesBeforeItMovesSlotsBack) {
   Balancer successor({}, {2});
-  situation_.measured = EqualDatabases(2, kLoaded);
+  situation_.measured = EqualDatabases(2, kLoaded * 2);
   successor.Look(now_, situation_);
   EXPECT_EQ(successor.Look(now_ + std::chrono::hours(23), situation_).kind, Kind::kUneven);
   EXPECT_EQ(successor.Look(now_ + std::chrono::hours(24), situation_).kind, Kind::kMove);

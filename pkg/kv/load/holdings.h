@@ -14,8 +14,8 @@ namespace kdb::kv {
 struct Holdings {
   exec::SlotSet owned;  // frozen slots, too
   std::array<uint64_t, storage::kPartitions> keys = {};
-  storage::PartitionSizes bytes = {};
-  uint64_t expired_keys = 0;  // since the group was created
+  storage::PartitionSizes bytes = {};  // live; at most the measured size, if there is a limit
+  uint64_t expired_keys = 0;           // since the group was created
 };
 // Errors are the engine's.
 absl::StatusOr<Holdings> HoldingsOf(const ShardState& state);

@@ -274,7 +274,7 @@ TEST_F(MetaBalanceTest, ARestOutlastsALeaderAndSoDoesItsEnd) {
 }
 
 TEST_F(MetaBalanceTest, TheStatusNamesTheSlotThatIsTooHeavy) {
-  Report(balance::WithDatabases({{3, balance::kLoaded}}));
+  Report(balance::WithDatabases({{3, balance::kLoaded * 3}}));
   const BalanceStatus status = Balance(11);
   EXPECT_EQ(status.state(), BalanceStatus::SLOT_TOO_HEAVY);
   EXPECT_EQ(status.database(), 3u);

@@ -48,7 +48,7 @@ Weigher::Weigher(const Clock& clock, kv::LoadMeter& meter, obs::Registry& metric
         {metrics.AddGauge("kdb_database_keys", "Keys of a database in this group; 0 on followers",
                           {{"database", number}}),
          metrics.AddGauge("kdb_database_disk_bytes",
-                          "Bytes of a database in files and buffers; 0 on followers",
+                          "Live bytes of a database in files and buffers; 0 on followers",
                           {{"database", number}}),
          metrics.AddCounter("kdb_database_cpu_seconds_total",
                             "Processor time of a database's commands on the leader",

@@ -121,8 +121,8 @@ SlotWeights SkewedWeights() {
 
 TEST(BalanceRunTest, SteadyAndNoisyLoadsMoveNothing) {
   ForBalanceRuns([](BalanceRun& run) {
-    const SlotWeights even =
-        WithDatabases({{0, kLoaded}, {1, kLoaded}, {6, kLoaded}, {11, kLoaded}});
+    const balance::Weight each = kLoaded * 2;
+    const SlotWeights even = WithDatabases({{0, each}, {1, each}, {6, each}, {11, each}});
     EXPECT_EQ(run.Bear(even, 30), 0u);
     EXPECT_EQ(run.Bear(even, 120, /*noise=*/0.4), 0u);
   });
@@ -148,8 +148,8 @@ TEST(BalanceRunTest, AlternatingLoadsEndInNoFurtherMoves) {
     const auto alternate = [&run](int times, int seconds) {
       uint64_t moved = 0;
       for (int i = 0; i < times; ++i) {
-        moved += run.Bear(WithDatabases({{0, kLoaded * 3}, {1, kLoaded}}), seconds);
-        moved += run.Bear(WithDatabases({{0, kLoaded * 3}, {6, kLoaded}}), seconds);
+        moved += run.Bear(WithDatabases({{0, kLoaded * 6}, {1, kLoaded * 2}}), seconds);
+        moved += run.Bear(WithDatabases({{0, kLoaded * 6}, {6, kLoaded * 2}}), seconds);
       }
       return moved;
     };
