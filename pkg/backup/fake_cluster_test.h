@@ -97,6 +97,7 @@ class FakeCluster final : public Servers, public ImportTarget {
   std::set<std::string> down;  // addresses: "1.0" is the leader of group 1
   std::set<std::string> hung;  // their calls for a mark end after two seconds
   bool old_marks = false;      // as from servers of release 0.3.0
+  int reads_at_once = 1;
   // Lets time pass while a call hangs.
   std::function<void(std::chrono::milliseconds)> wait = [this](std::chrono::milliseconds time) {
     clock_.Advance(time);
@@ -111,6 +112,7 @@ class FakeCluster final : public Servers, public ImportTarget {
 
   catalog::Catalog Catalog() override { return catalog; }
   absl::Status Pause(std::chrono::milliseconds time) override;
+  int width() const override { return reads_at_once; }
   Replies<backuppb::MarkReply> Mark(const Calls<backuppb::MarkRequest>& calls) override;
   Replies<backuppb::ReleaseReply> Release(const Calls<backuppb::ReleaseRequest>& calls) override;
   Replies<backuppb::KeepLogReply> KeepLog(const Calls<backuppb::KeepLogRequest>& calls) override;

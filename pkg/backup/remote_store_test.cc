@@ -150,6 +150,26 @@ TEST_F(RemoteStoreTest, PiecesAndLogMoveSideBySide) {
   EXPECT_THAT(Objects("marks"), ::testing::IsEmpty());
 }
 
+TEST_F(RemoteStoreTest, EightPartsAreReadAtOnceAndAFailedOneIsReadAgain) {
+  for (int i = 0; i < 20; ++i) cluster_.Run(fmt::format("SET k{} {}", i, std::string(2000, 'v')));
+  cluster_.reads_at_once = 8;
+  Tally reads;
+  cluster_.before = [&](std::string_view method) {
+    if (method != "ReadCheckpoint" || reads.Add() != 20) return absl::OkStatus();
+    return absl::UnavailableError("reset");
+  };
+  // The upload stands still in each put, with the next seven reads begun.
+  int puts = 0;
+  store_.before = [&](std::string_view op, std::string_view name) {
+    const bool is_piece = op == "put" && name.find("/pieces/") != name.npos;
+    return is_piece && ++puts == 12 ? reads.Await(puts + 7) : absl::OkStatus();
+  };
+  const auto created = CreateBackup(cluster_, repository_, clock_, Random(3), {.piece_bytes = 256});
+  ASSERT_EQ(created.status(), absl::OkStatus());
+  EXPECT_EQ(created->groups(0).member_uuid(), "uuid-1.1");
+  EXPECT_EQ(Restored().value(), cluster_.Served());
+}
+
 TEST_F(RemoteStoreTest, AFailedUploadAmongOthersLeavesNoBackup) {
   std::atomic<int> puts = 0;
   store_.before = [&](std::string_view op, std::string_view) {

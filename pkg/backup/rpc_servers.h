@@ -36,6 +36,7 @@ class RpcServers final : public Servers {
 
   catalog::Catalog Catalog() override;
   absl::Status Pause(std::chrono::milliseconds time) override;
+  int width() const override { return 8; }
   Replies<backuppb::MarkReply> Mark(const Calls<backuppb::MarkRequest>& calls) override;
   Replies<backuppb::ReleaseReply> Release(const Calls<backuppb::ReleaseRequest>& calls) override;
   Replies<backuppb::KeepLogReply> KeepLog(const Calls<backuppb::KeepLogRequest>& calls) override;

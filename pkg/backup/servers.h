@@ -32,6 +32,8 @@ class Servers {
   // Returns the newest catalog that is known, without waiting for meta.
   virtual catalog::Catalog Catalog() = 0;
   virtual absl::Status Pause(std::chrono::milliseconds time) = 0;
+  // How many reads are worth making side by side. With 1, callers start no thread for them.
+  virtual int width() const { return 1; }
 
   // These make all of their calls at the same time.
   virtual Replies<backuppb::MarkReply> Mark(const Calls<backuppb::MarkRequest>& calls) = 0;

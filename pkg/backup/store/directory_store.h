@@ -31,6 +31,8 @@ class DirectoryStore final : public Store {
   absl::Status ListSome(std::string_view folder, const Selection& selection,
                         Visitor visit) override;
   absl::StatusOr<std::vector<std::string>> Folders() override;
+  // Callers hash each object in its request, which takes longer than reading or writing the file.
+  int width() const override { return 4; }
 
  private:
   // Returns whether the walk goes on.

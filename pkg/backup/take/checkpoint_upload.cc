@@ -20,6 +20,7 @@ constexpr int kOpenTries = 3;
 constexpr std::chrono::milliseconds kOpenPause{150};
 constexpr int kReadTries = 4;
 constexpr std::chrono::milliseconds kReadPause{500};
+constexpr std::chrono::seconds kSlowPart{1};
 
 absl::Status AbortedUnlessFinal(uint64_t gid, const absl::Status& error) {
   if (IsFinal(error)) return error;
@@ -60,22 +61,27 @@ void CheckpointUpload::KeepAlive() {
   for (const auto& [gid, checkpoint] : open_) ReadPart(checkpoint, 0, 0, 0).status().IgnoreError();
 }
 
-// Outlasts a connection that is reset.
-absl::StatusOr<std::string> CheckpointUpload::ReadPatiently(const Checkpoint& checkpoint, int file,
-                                                            uint64_t offset, uint64_t bytes) {
+absl::StatusOr<std::string> CheckpointUpload::AwaitPart(Reads& reads, const Checkpoint& checkpoint,
+                                                        int file, uint64_t offset, uint64_t bytes) {
+  const Clock::Duration began = parts_.clock.Monotonic();
+  absl::StatusOr<std::string> part = reads.Next();
+  // Under a low snapshot-rate, the last reads of a full window would time out in the server's
+  // queue.
+  const bool quick = part.ok() && parts_.clock.Monotonic() - began < kSlowPart;
+  window_ = quick ? std::min(window_ + 1, parts_.servers.width()) : 1;
   for (int tries = 1;; ++tries) {
-    absl::StatusOr<std::string> part = ReadPart(checkpoint, file, offset, bytes);
     if (part.ok()) return part;
     if (!absl::IsUnavailable(part.status()) || tries == kReadTries) {
       expired_ = absl::IsNotFound(part.status());
       return AbortedUnlessFinal(checkpoint.reply.manifest().gid(), part.status());
     }
     KDB_RETURN_IF_ERROR(parts_.servers.Pause(kReadPause));
+    part = ReadPart(checkpoint, file, offset, bytes);
   }
 }
 
 absl::StatusOr<std::string> CheckpointUpload::ReadPart(const Checkpoint& checkpoint, int file,
-                                                       uint64_t offset, uint64_t bytes) {
+                                                       uint64_t offset, uint64_t bytes) const {
   const snapshot::Manifest& manifest = checkpoint.reply.manifest();
   auto call = CallTo<backuppb::ReadCheckpointRequest>(checkpoint.member.address(),
                                                       manifest.cluster_id(), manifest.gid());
@@ -136,10 +142,17 @@ absl::Status CheckpointUpload::UploadFile(const Checkpoint& checkpoint, int numb
                                           Requests<absl::Status>& puts) {
   uint32_t crc = 0;
   std::string piece;
-  for (uint64_t offset = 0; offset < file->bytes();) {
-    const uint64_t bytes =
-        std::min<uint64_t>({kPartBytes, parts_.piece_bytes, file->bytes() - offset});
-    KDB_ASSIGN_OR_RETURN(const std::string part, ReadPatiently(checkpoint, number, offset, bytes));
+  const uint64_t step = std::min<uint64_t>(kPartBytes, parts_.piece_bytes);
+  Reads reads(parts_.servers.width());
+  for (uint64_t offset = 0, asked = 0; offset < file->bytes();) {
+    for (; asked < std::min(file->bytes(), offset + window_ * step); asked += step) {
+      reads.Add(step, [this, &checkpoint, number, asked, left = file->bytes() - asked, step] {
+        return ReadPart(checkpoint, number, asked, std::min(step, left));
+      });
+    }
+    const uint64_t bytes = std::min(step, file->bytes() - offset);
+    KDB_ASSIGN_OR_RETURN(const std::string part,
+                         AwaitPart(reads, checkpoint, number, offset, bytes));
     crc = ExtendCrc32c(crc, part);
     if (piece.empty())
       piece.reserve(std::min<uint64_t>(parts_.piece_bytes, file->bytes() - offset));

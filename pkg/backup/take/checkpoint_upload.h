@@ -48,10 +48,14 @@ class CheckpointUpload {
     backuppb::OpenCheckpointReply reply;
   };
 
-  absl::StatusOr<std::string> ReadPatiently(const Checkpoint& checkpoint, int file, uint64_t offset,
-                                            uint64_t bytes);
+  using Reads = Requests<absl::StatusOr<std::string>>;
+
+  // Returns the result of the oldest read, which is for this part. It repeats a read that failed.
+  absl::StatusOr<std::string> AwaitPart(Reads& reads, const Checkpoint& checkpoint, int file,
+                                        uint64_t offset, uint64_t bytes);
+  // Thread-safe.
   absl::StatusOr<std::string> ReadPart(const Checkpoint& checkpoint, int file, uint64_t offset,
-                                       uint64_t bytes);
+                                       uint64_t bytes) const;
   // `file` has its pieces once `puts` is empty.
   absl::Status UploadFile(const Checkpoint& checkpoint, int number, backuppb::CheckpointFile* file,
                           Requests<absl::Status>& puts);
@@ -62,6 +66,7 @@ class CheckpointUpload {
   Clock::Duration kept_alive_ = parts_.clock.Monotonic();
   uint64_t total_bytes_ = 0;
   uint64_t done_bytes_ = 0;
+  int window_ = 1;  // reads in flight
   bool expired_ = false;
 };
 
