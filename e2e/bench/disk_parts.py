@@ -46,7 +46,7 @@ class Parts:
 
     def standalone(self) -> Results:
         systems = [*self._peers("standalone", ("kvrocks", "redis")), *self._ours("standalone", Standalone)]
-        yield from self._in_turn(points.plain(((1, 1), (points.CONNECTIONS, 1))), systems, lambda system: system.preload())
+        yield from self._in_turn(points.plain(((1, 1), (points.CONNECTIONS, 1))), systems, lambda system: system.preload(), flush=True)
 
     def slow_syncs(self) -> Results:
         systems = [*self._peers("slow_syncs", ("redis",)), *self._ours("slow_syncs", Kdb, proxies=2)]
@@ -128,10 +128,10 @@ class Parts:
             system.env = disks[system.name].env
         return disks
 
-    def _in_turn(self, candidates: list[Any], systems: list[Any], load: Callable[[Any], None] | None) -> Results:
+    def _in_turn(self, candidates: list[Any], systems: list[Any], load: Callable[[Any], None] | None, flush: bool = False) -> Results:
         if not (chosen := [point for point in candidates if re.search(self.options.points, point.title)]):
             return
-        family = points.Family(chosen, load=load)
+        family = points.Family(chosen, load=load, flush=flush)
         with contextlib.closing(speed.measure(family, systems, self.about["rounds"], self.about["seconds"], self.say)) as results:
             for title, runs, failures in results:
                 yield {title: runs}, failures

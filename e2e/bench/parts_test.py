@@ -8,6 +8,7 @@ import pathlib
 import tempfile
 import types
 import unittest
+from unittest import mock
 
 from e2e.bench import bench, growth, growth_report, points, report, speed
 from e2e.bench.clients import NotMeasured
@@ -76,6 +77,18 @@ class RepeatsTest(unittest.TestCase):
     def test_systems_alternate_and_are_cleaned_up(self):
         speed.measure_point(point := Point(), self.SYSTEMS, 3, 1, lambda _: None)
         self.assertEqual(("".join(point.order), point.closed), ("abbaab", {"a", "b"}))
+
+    def test_a_flush_comes_between_the_preparation_and_the_first_run(self):
+        def runs(system, _, meter):
+            while True:
+                system.prepare()
+                yield meter(system.load)
+
+        system = mock.Mock(**{"load.return_value": {"ops_per_s": 1}})
+        system.name = "a"
+        with mock.patch.object(speed, "_meter", lambda _, load, per_reply: load()):
+            speed.measure_point(types.SimpleNamespace(title="p", runs=runs), [system], 2, 1, lambda _: None, flush=True)
+        self.assertEqual([call[0] for call in system.method_calls], ["prepare", "settle", "flush", "load", "prepare", "load"])
 
     def test_a_failure_ends_only_its_system(self):
         runs, failures = speed.measure_point(Point(failing="b"), self.SYSTEMS, 3, 1, lambda _: None)

@@ -8,6 +8,7 @@ import dataclasses
 import hashlib
 import operator
 import pathlib
+import random
 
 from e2e.bench import elements, queue_speed
 from e2e.bench.clients import KEYS, VALUE_BYTES, NotMeasured, RedisBenchmark, RespConnection, group_run, grpc_run
@@ -25,6 +26,7 @@ _WARM_UP_S = 0.2
 _TRIAL_S = 0.3
 _PER_FILL = 1000
 _KEY = "collection"
+_LARGE_KEYS, _LARGE_BYTES = 100, 50_000  # ERaftKDB keeps such values in blob files
 
 # Deletes a key if it has this value, as the release of a lock does.
 _RELEASE = "if redis.call('get',KEYS[1])==ARGV[1] then return redis.call('del',KEYS[1]) else return 0 end"
@@ -104,13 +106,14 @@ class GroupPoint:
     commands: tuple
     counted: int = 1
     prepare: object = None
+    keys: int = KEYS
 
     def runs(self, system, seconds, meter):
         while True:
             if self.prepare:
                 self.prepare(system.port)
-            yield meter(lambda: group_run(self.binary, system.port, self.commands, self.counted, CONNECTIONS, seconds, warm_up_s=_WARM_UP_S),
-                        self.counted)
+            yield meter(lambda: group_run(self.binary, system.port, self.commands, self.counted, CONNECTIONS, seconds,
+                                          warm_up_s=_WARM_UP_S, keys=self.keys), self.counted)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -191,6 +194,20 @@ def _strings(binary):
             GroupPoint(title("10 SETs"), binary, sets, 10), GroupPoint(title("MULTI of 10 SETs"), binary, ("MULTI", *sets, "EXEC"), 10)]
 
 
+def _large_value(seed):
+    return random.Random(seed).randbytes(_LARGE_BYTES // 2).hex()
+
+
+def _load_large_strings(system):
+    with RespConnection(system.port) as connection:
+        connection.set_all([(b"key:%012d" % n, _large_value(n)) for n in range(_LARGE_KEYS)])
+
+
+def _large_strings(binary):
+    return [GroupPoint(title(f"{command.split()[0]} of 50 KB"), binary, (command,), keys=_LARGE_KEYS)
+            for command in ("GET @key", "EXISTS @key", f"SET @key {_large_value(0)}")]
+
+
 def _collections(binary):
     """@key serves as a value of 16 bytes that changes, so that no write is in vain."""
     writes = ((f"HSET {_KEY} @member @key", _filled_by("HSET")), (f"LPUSH {_KEY} @key", _clear),
@@ -219,6 +236,7 @@ class Family:
     peers: tuple = ("kvrocks", "redis")
     load: object = operator.methodcaller("preload")  # gives a system its data: by default the 100,000 strings
     kv_flags: tuple = ()  # an older build does not get them
+    flush: bool = True  # before each point, because a server that has run for a while has its data in files
 
 
 def families(clients, test):
@@ -227,6 +245,7 @@ def families(clients, test):
     kv_api = [GrpcPoint(title(f"KV API {operation}", connections), grpc, operation, connections)
               for operation, connections in (("put", 1), ("put", CONNECTIONS), ("get", CONNECTIONS))]
     return [Family(_strings(resp)),
+            Family(_large_strings(resp), load=_load_large_strings),
             Family([LeasePoint(LEASES, "get", 1)], kv_flags=("--lease-reads=true",)),
             Family(_collections(resp), load=None),
             Family(_scripts(resp)),

@@ -1,7 +1,6 @@
 """The speed part: every point on every system in turn, one system under load at a time."""
 
 import contextlib
-import functools
 import os
 
 from e2e.bench import disk
@@ -32,11 +31,24 @@ def _meter(system, load, per_reply=None):
     return {**result, "disk": latency, "load_before": load_before, "processes": costs, "leader": system.leader()}
 
 
-def measure_point(point, systems, repeats, seconds, say):
+def _meter_of(system, flush):
+    """With `flush`, the first run begins with one. By then the point has stored its data and its scripts."""
+    def meter(load, per_reply=None):
+        nonlocal flush
+        if flush:
+            flush = False
+            system.settle(_QUIET_S)  # a flush that is under way may lack the newest writes
+            system.flush()
+        return _meter(system, load, per_reply)
+
+    return meter
+
+
+def measure_point(point, systems, repeats, seconds, say, flush=False):
     """Returns system name -> runs, and what could not be measured. A system that fails is left out of the later repeats."""
     results, failures = {system.name: [] for system in systems}, []
     with contextlib.ExitStack() as stack:
-        sources = {system.name: stack.enter_context(contextlib.closing(point.runs(system, seconds, functools.partial(_meter, system))))
+        sources = {system.name: stack.enter_context(contextlib.closing(point.runs(system, seconds, _meter_of(system, flush))))
                    for system in systems}
         for number in range(1, repeats + 1):
             for name in in_turn(sources, number):
@@ -66,6 +78,6 @@ def measure(family, systems, repeats, seconds, say):
                 failures.append(f"{family.points[0].title} and its family, {system.name}: {error}")
                 say(f"not measured: {failures[-1]}")
         for point in family.points:
-            runs, failed = measure_point(point, started, repeats, seconds, say)
+            runs, failed = measure_point(point, started, repeats, seconds, say, family.flush)
             yield point.title, {system.name: [] for system in systems} | runs, failures + failed
             failures = []

@@ -3,7 +3,7 @@
 import pathlib
 
 from e2e.bench.clients import KEYS, NotMeasured, load_keys
-from e2e.bench.systems import System, metrics, wait_for
+from e2e.bench.systems import System, force_flush, metrics, wait_for
 from e2e.harness import procfs
 
 
@@ -46,6 +46,9 @@ class Standalone(System):
 
     def preload(self) -> None:
         load_keys(self.port, KEYS)
+
+    def flush(self) -> None:
+        force_flush(self)
 
     def errors(self) -> float:
         return metrics(self.admin("proxy")).get("kdb_proxy_error_replies_total", 0)

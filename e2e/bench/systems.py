@@ -56,6 +56,23 @@ def running(system):
         system.stop()
 
 
+def force_flush(system):
+    """Rewrites one key of ERaftKDB until its leader has flushed. Unlike a restart, that keeps the caches and the connections."""
+    admin = system.admin(system.leader())
+
+    def flushes():
+        return metrics(admin).get("kdb_raft_flushes_total", 0)
+
+    with RespConnection(system.port) as connection:
+        def write():
+            connection.set_all([(b"flush", bytes(1 << 20))] * 4)
+            return flushes()
+
+        before = flushes()
+        wait_for("a flush", lambda: write() > before)
+        connection.run("DEL", "flush")
+
+
 class System:
     """Processes that are started and ended together. Subclasses say which, and how to read their counters."""
 
@@ -136,6 +153,9 @@ class System:
             return self.cpu_s() - before < quiet_s * _IDLE_CORES
 
         wait_for("the servers are idle", idle, timeout_s)
+
+    def flush(self):
+        """Moves the data from write buffers to files, if the system has such buffers."""
 
     def sample(self):
         """Everything that is counted, by process; `difference` of two gives what a run cost."""
@@ -219,6 +239,10 @@ class Kvrocks(System):
         with RespConnection(self.port) as connection:
             for first in range(0, KEYS, chunk):
                 connection.run("MSET", *(word for n in range(first, first + chunk) for word in (b"key:%012d" % n, b"x" * VALUE_BYTES)))
+
+    def flush(self):
+        with RespConnection(self.port) as connection:
+            connection.run("FLUSHMEMTABLE")
 
     def errors(self):
         return 0  # it has no such counter, and the clients fail on the first error
@@ -416,6 +440,9 @@ class Kdb(System):
 
     def preload(self):
         load_keys(self.port, KEYS)
+
+    def flush(self):
+        force_flush(self)
 
     def errors(self):
         return sum(metrics(proxy["admin"]).get("kdb_proxy_error_replies_total", 0) for proxy in self._cluster.processes("proxy"))
