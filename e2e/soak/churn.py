@@ -18,11 +18,12 @@ CACHE_DATABASE = 2
 CACHE_SLOT = CACHE_DATABASE * SLOTS_PER_DATABASE
 NOISE = random.Random(0).randbytes(8 << 20)  # values are slices of it, and do not compress
 _PATIENCE_S = 120
+_DURING_FAILOVER = (b"-TIMEOUT", b"-UNKNOWN")
 _BATCH = 50  # keys
 
 
 def keys(prefix: str) -> Iterator[str]:
-    """Yields keys for database 0. They leave the cache alone in its slot."""
+    """Yields keys for database 0. None is in the cache's slot, which changes its group."""
     return (key for n in itertools.count() if slot_of(key := f"{prefix}:{n}") != CACHE_SLOT)
 
 
@@ -36,7 +37,7 @@ class Churn:
         self.random = random.Random(seed)
         self.client = Client(port, _PATIENCE_S)
         self.commands = self.sent_bytes = 0
-        self.refusals: list[tuple[float, bytes]] = []  # each -OOM, with its monotonic time
+        self.refusals: list[tuple[float, bytes]] = []  # errors that no failover explains, with their monotonic times
         self.insist([("SELECT", self.DATABASE)])
 
     def load(self) -> None:
@@ -64,7 +65,7 @@ class Churn:
                 self.commands += len(commands)
                 self.sent_bytes += len(request)
                 return replies
-            self.refusals += [(time.monotonic(), error) for error in errors if error.startswith(b"-OOM")]
+            self.refusals += [(time.monotonic(), error) for error in errors if not error.startswith(_DURING_FAILOVER)]
             if time.monotonic() > deadline:
                 raise Failure(f"{type(self).__name__} got errors for {_PATIENCE_S} s: {errors}")
             time.sleep(0.5)
@@ -90,6 +91,9 @@ class Values(Churn):
             count = max(1, min(_BATCH, 100_000 // size))
             batches = max(1, round(total_bytes * share / (1 - self._DELETED) / size / count))
             self._batches += [(size, list(itertools.islice(names, count))) for _ in range(batches)]
+        # A loss in the cache would look like an eviction, so a few values migrate with it.
+        tag = next(n for n in itertools.count() if slot_of(str(n)) == CACHE_SLOT)
+        self._batches += [(100, [f"{{{tag}}}:{batch}:{n}" for n in range(_BATCH)]) for batch in range(4)]
 
     def load(self) -> None:
         for size, names in self._batches:

@@ -29,8 +29,8 @@ class Events:
         self._cluster, self._cache, self._say = cluster, cache, cluster.test.say
         self._full_times: list[tuple[float, float]] = []
 
-    def excuses_refusal(self, moment: float) -> bool:
-        return any(start <= moment <= end for start, end in self._full_times)
+    def excuses(self, moment: float, error: bytes) -> bool:
+        return error.startswith(b"-OOM") and any(start <= moment <= end for start, end in self._full_times)
 
     def lose_leader(self, gid: int) -> None:
         """Keeps the leader down until it needs a snapshot."""

@@ -1,6 +1,7 @@
 """Two groups of three on small volumes, and what the kernel knows about their servers."""
 
 import collections
+import contextlib
 import os
 import shutil
 import subprocess
@@ -34,6 +35,7 @@ class SmallVolumes(Deployment):
     def __init__(self, test: Test, volume_mib: int) -> None:
         super().__init__(test)
         self.kv: list[Server] = []
+        self.failed_writes: set[str] = set()
         self._volume_mib = volume_mib
         self._spent_by_killed: collections.Counter[str] = collections.Counter()
 
@@ -86,11 +88,17 @@ class SmallVolumes(Deployment):
                 "descriptors": sum(len(os.listdir(f"/proc/{pid}/fd")) for pid in lasting),
                 "memory, MiB": sum(map(procfs.anonymous_bytes, lasting)) / MIB}
 
-    def failed_writes(self) -> list[str]:
-        """Searches the logs of the servers and of RocksDB for failed compactions, and for disks without any room."""
-        logs = [(server.name, log.read_text(errors="replace")) for server in self.kv for log in (server.log, *server.data.glob("state/LOG*"))]
-        return [f"{name} logged {words!r}" for name, text in logs for words in _FAILED_WRITES if words in text]
+    def note_failed_writes(self, servers: list[Server]) -> None:
+        """Looks for failed compactions, and for disks without any room. Call it often, because RocksDB deletes its old logs."""
+        for server in servers:
+            for log in (server.log, *server.data.glob("state/LOG*")):
+                with contextlib.suppress(FileNotFoundError):
+                    text = log.read_text(errors="replace")
+                    self.failed_writes |= {f"{server.name} logged {words!r}" for words in _FAILED_WRITES if words in text}
+            if server.metric("kdb_rocksdb_reclaim_errors_total"):
+                self.failed_writes.add(f"{server.name} failed to reclaim space")
 
     def _kill(self, server: Server) -> None:
+        self.note_failed_writes([server])
         self._spent_by_killed.update(_spent_by(server))
         deployment.kill([server])

@@ -49,6 +49,8 @@ class Soak:
             self.archive.catch_up()
             self._age()
             self._verify(self.cluster.client())
+            if not all(servers[0].metric("kdb_hash_checks_total") for servers in self.cluster.groups.values()):
+                self.events.problems.append("a group finished no hash check")
             self.cluster.ctl("compare")
             self.archive.catch_up()
         with EmptyServers(self.test, "restored", (1,)) as target:
@@ -56,9 +58,9 @@ class Soak:
             self._verify(target.client())
 
     def problems(self) -> list[str]:
-        found = self.events.problems + verdict.problems(self.series) + self.cluster.failed_writes()
-        if refusals := [reply for writer in self.writers for moment, reply in writer.refusals if not self.events.excuses_refusal(moment)]:
-            found.append(f"{len(refusals)} writes were refused while the disks should have had room, first with {refusals[0]!r}")
+        found = self.events.problems + verdict.problems(self.series) + sorted(self.cluster.failed_writes)
+        if refusals := [reply for writer in self.writers for moment, reply in writer.refusals if not self.events.excuses(moment, reply)]:
+            found.append(f"{len(refusals)} errors that no full disk explains, such as {refusals[0]!r}")
         return found
 
     def _age(self) -> None:
@@ -72,8 +74,8 @@ class Soak:
                         break
             finally:
                 stop.set()
-        for client in running:
-            client.result()
+                for client in running:
+                    client.result()
 
     def _cycle(self, number: int) -> dict[str, float]:
         began, before = time.monotonic(), self._totals()
@@ -86,6 +88,7 @@ class Soak:
         length = self.test.args.cycle_seconds
         usage = self._mean_usage(max(began + length - time.monotonic(), length / 2))
         spent = self._totals() - before
+        self.cluster.note_failed_writes(self.cluster.kv)
         return usage | {"write amplification": spent["written"] / len(self.cluster.groups[gid]) / spent["sent"],
                         "CPU per command, us": spent["cpu_us"] / spent["commands"], "CPU per start, ms": 1000 * start_cpu_s}
 
