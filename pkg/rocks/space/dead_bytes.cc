@@ -36,17 +36,6 @@ Table* HiderOf(const Sample& sample, uint64_t hidden_at, Table& owner, Layout& l
   return may_hide(owner) ? &owner : nullptr;
 }
 
-// `share` is the part of the owner's file that a merge with the hider need not write again.
-void Credit(const Sample& sample, uint64_t hidden_at, uint64_t share, Table& owner,
-            Layout& layout) {
-  Table* hider = HiderOf(sample, hidden_at, owner, layout);
-  if (hider == nullptr) return;
-  hider->hides += sample.bytes;
-  if (sample.kind != Sample::Kind::kTombstone && owner.level <= layout.Below(hider->level)) {
-    hider->drops += share;
-  }
-}
-
 }  // namespace
 
 void DeadBytes::Load(const rocksdb::TablePropertiesCollection& tables) {
@@ -89,7 +78,8 @@ std::shared_ptr<DeadBytes::Known> DeadBytes::Find(const Table& table) const {
 absl::Status DeadBytes::LookUp(rocksdb::DB& db, const Clock& clock, Known& known) {
   const Clock::Duration end = clock.Monotonic() + kLongestForTable;
   std::vector<rocksdb::KeyVersion> newest;
-  for (size_t i = 0; i < known.samples.size() && clock.Monotonic() < end; ++i) {
+  while (known.next_sample < known.samples.size() && clock.Monotonic() < end) {
+    const size_t i = known.next_sample++;
     const Sample& sample = known.samples[i];
     std::optional<uint64_t>& hidden_at = known.hidden_at[i];
     if (sample.key.empty() || hidden_at.value_or(0) > 0) continue;
@@ -98,11 +88,15 @@ absl::Status DeadBytes::LookUp(rocksdb::DB& db, const Clock& clock, Known& known
     hidden_at = newest.empty() ? 0 : newest[0].sequence;
     if (!newest.empty() && newest[0].sequence <= sample.sequence) hidden_at.reset();
   }
+  if (known.next_sample >= known.samples.size()) known.next_sample = 0;
   return absl::OkStatus();
 }
 
-// Gives a table without samples one for all its bytes, once its whole range is deleted.
+// Gives a table that lacks usable samples one for all its bytes, once its whole range is deleted.
 absl::Status DeadBytes::CheckEmptied(rocksdb::DB& db, const Table& table, Known& known) {
+  const auto is_usable = [](const Sample& sample) { return !sample.key.empty(); };
+  if (!known.samples.empty() && std::ranges::all_of(known.samples, is_usable))
+    return absl::OkStatus();
   const std::string after = table.last + '\0';
   const rocksdb::Slice end(after);
   rocksdb::ReadOptions options;
@@ -134,8 +128,9 @@ absl::StatusOr<size_t> DeadBytes::Survey(rocksdb::DB& db, const Layout& layout, 
   for (; !stale.empty() && clock.Monotonic() < end; stale.erase(stale.begin())) {
     const auto& [table, known] = stale.begin()->second;
     known->surveyed_at = sequence;
-    KDB_RETURN_IF_ERROR(known->samples.empty() ? CheckEmptied(db, *table, *known)
-                                               : LookUp(db, clock, *known));
+    KDB_RETURN_IF_ERROR(CheckEmptied(db, *table, *known));
+    KDB_RETURN_IF_ERROR(LookUp(db, clock, *known));
+    if (known->next_sample > 0) --known->surveyed_at;  // the next survey goes on from there
     std::vector<SizeBook::Probe> probes;
     for (size_t i = 0; i < known->samples.size(); ++i) {
       const Sample& sample = known->samples[i];
@@ -145,6 +140,30 @@ absl::StatusOr<size_t> DeadBytes::Survey(rocksdb::DB& db, const Layout& layout, 
     sizes.NoteProbes(table->name, probes);
   }
   return stale.size();
+}
+
+// Only a table that goes wholly counts as dropped: its live part may compress far worse than its
+// dead part.
+uint64_t DeadBytes::CreditHiders(const Known& known, Table& owner, Layout& layout,
+                                 uint64_t horizon) {
+  uint64_t dead = 0;
+  std::vector<Table*> next_above;  // hiders whose next merge takes the owner
+  size_t records = 0;
+  for (size_t i = 0; i < known.samples.size(); ++i) {
+    const Sample& sample = known.samples[i];
+    const std::optional<uint64_t> hidden_at = known.hidden_at[i];
+    const bool is_record = sample.kind != Sample::Kind::kTombstone;
+    records += is_record ? 1 : 0;
+    if (!hidden_at) continue;
+    dead += sample.bytes;
+    Table* hider = *hidden_at <= horizon ? HiderOf(sample, *hidden_at, owner, layout) : nullptr;
+    if (hider == nullptr) continue;
+    hider->hides += sample.bytes;
+    if (is_record && owner.level <= layout.Below(hider->level)) next_above.push_back(hider);
+  }
+  if (next_above.size() < records) return dead;
+  for (Table* hider : next_above) hider->drops += owner.bytes / known.samples.size();
+  return dead;
 }
 
 // Goes from the newest table to the oldest, so that `has_ranges` of all possible hiders is set.
@@ -159,16 +178,7 @@ uint64_t DeadBytes::Annotate(Layout& layout, uint64_t horizon) const {
         table.has_ranges = known->has_ranges;
         table.tombstones = known->tombstones;
       }
-      // The live part of a table may compress far worse than the dead part.
-      const bool all_dead =
-          std::ranges::all_of(known->hidden_at, [](auto at) { return at.has_value(); });
-      for (size_t i = 0; i < known->samples.size(); ++i) {
-        const std::optional<uint64_t> hidden_at = known->hidden_at[i];
-        if (!hidden_at) continue;
-        dead += known->samples[i].bytes;
-        const uint64_t share = all_dead ? table.bytes / known->samples.size() : 0;
-        if (*hidden_at <= horizon) Credit(known->samples[i], *hidden_at, share, table, layout);
-      }
+      dead += CreditHiders(*known, table, layout, horizon);
     }
   }
   return dead;

@@ -45,10 +45,13 @@ class DeadBytes final : public rocksdb::EventListener {
     // For each dead sample, the sequence number of a record that hides it; 0: a range deletion.
     std::vector<std::optional<uint64_t>> hidden_at;
     uint64_t surveyed_at = 0;  // a sequence number
+    size_t next_sample = 0;    // of a survey that ran out of time
   };
 
   static absl::Status LookUp(rocksdb::DB& db, const Clock& clock, Known& known);
   static absl::Status CheckEmptied(rocksdb::DB& db, const Table& table, Known& known);
+  // Returns the dead bytes of `owner`.
+  static uint64_t CreditHiders(const Known& known, Table& owner, Layout& layout, uint64_t horizon);
   void Note(const std::string& path, const rocksdb::TableProperties& table);
   // Shared, because RocksDB may delete the table meanwhile. Null: it has.
   std::shared_ptr<Known> Find(const Table& table) const;

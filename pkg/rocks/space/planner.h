@@ -46,8 +46,9 @@ class Planner {
   void NoteTombstones(std::pair<std::string, std::string> range) { tombstones_ = std::move(range); }
   // A job that `splits` has written this table, so another split of it would be in vain.
   void NoteSplit(std::string name) { split_.insert(std::move(name)); }
-  // The job has filled the disk, so its estimate of the output was wrong.
+  // The job has filled the disk, so its estimate of the output may be wrong.
   void NoteOverflow(const Job& job) { overflowed_.insert(job.merge.upper.back().name); }
+  void ForgetOverflows() { overflowed_.clear(); }
 
   // `layout` is annotated (dead_bytes.h).
   std::optional<Job> Next(const Layout& layout, const Situation& situation);

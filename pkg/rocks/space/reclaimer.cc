@@ -72,6 +72,7 @@ absl::StatusOr<bool> Reclaimer::Work() {
   const bool automatic = parts_.level0.automatic();
   const uint64_t horizon = Horizon(room.pressure);
   TakeRequests();
+  if (start - overflow_at_ >= overflow_pause_) planner_.ForgetOverflows();
   Layout layout = Layout::Of(parts_.db);
   size_t unsurveyed = 0;
   if (surveying_.MayWork(start, kSurveyShare[pressure])) {
@@ -143,7 +144,11 @@ absl::StatusOr<bool> Reclaimer::Run(const Planner::Job& job, size_t all_blob_fil
   // An automatic compaction has taken or replaced an input since the plan was made.
   if (status.IsAborted() || status.IsInvalidArgument()) return false;
   if (status.IsShutdownInProgress()) return false;
-  if (status.IsNoSpace() || status.IsCompactionTooLarge()) planner_.NoteOverflow(job);
+  if (status.IsNoSpace() || status.IsCompactionTooLarge()) {
+    planner_.NoteOverflow(job);
+    overflow_at_ = parts_.clock.Monotonic();
+    overflow_pause_ = std::min<Clock::Duration>(2 * overflow_pause_, std::chrono::minutes(10));
+  }
   KDB_RETURN_IF_ERROR(FromRocks(status));
   if (job.splits) {
     for (const std::string& path : outputs) planner_.NoteSplit(NameOfTable(path));

@@ -73,6 +73,8 @@ class Reclaimer {
   Planner planner_;
   Pace surveying_, merging_;
   Clock::Duration retry_at_{0};
+  // Another program may have caused an overflow, so the job gets more tries, ever more seldom.
+  Clock::Duration overflow_at_{0}, overflow_pause_ = std::chrono::seconds(10);
   std::deque<std::pair<Clock::Duration, uint64_t>> sequences_;  // of the last kGrace
   uint64_t past_grace_ = 0;
 

@@ -157,6 +157,7 @@ TEST_F(ReclaimerTest, AFullDiskRewritesTablesWithoutSamples) {
 }
 
 TEST_F(ReclaimerTest, ADeletedRangeNeedsNoRoom) {
+  for (int i = 0; i < 100; ++i) Put(Key(i) + std::string(2000, 'k'), kSmall);
   LoadMixed();
   LeaveFree(100'000);
   ASSERT_TRUE(db_->DeleteRange(unlogged_, db_->DefaultColumnFamily(), Key(0), "z").ok());
@@ -212,6 +213,19 @@ TEST_F(ReclaimerTest, AReadThatPassesManyTombstonesHasThemDropped) {
   EXPECT_EQ(Stored(), 0);
 }
 
+TEST_F(ReclaimerTest, AutomaticCompactionsStopAndWritesWaitWhileLevel0MightNotFit) {
+  for (int i = 0; i < 4; ++i) {
+    Put(Key(0), 10'000);
+    ASSERT_TRUE(db_->Flush({}).ok());
+  }
+  uint64_t room = 60'000;
+  Level0 level0(*db_, RocksOptions({}), [&] { return DiskRoom{.bytes = room}; });
+  EXPECT_TRUE(level0.crowded() && db_->GetOptions().disable_auto_compactions);
+  room = 600'000;
+  level0.Adjust();
+  EXPECT_FALSE(level0.crowded() || db_->GetOptions().disable_auto_compactions);
+}
+
 TEST_F(ReclaimerTest, SizesLeaveDeadRecordsOut) {
   const size_t cache = storage::PartitionAt(128, 2);
   for (int i = 0; i < 1000; ++i) {
@@ -243,6 +257,16 @@ TEST(PlannerTest, AMergeThatFilledTheDiskIsNotRepeated) {
   Planner planner({.table = 1000, .base_level = 8000});
   planner.NoteOverflow(planner.Next(layout, full).value());
   EXPECT_FALSE(planner.Next(layout, full).has_value());
+  planner.ForgetOverflows();
+  EXPECT_TRUE(planner.Next(layout, full).has_value());
+}
+
+TEST(PlannerTest, Level0GoesFirstOnlyWhenItHasTooManyFiles) {
+  Layout layout{.levels = {std::vector<Table>(8), {{.level = 1, .bytes = 9000}}, {}}};
+  Planner planner({.table = 1000, .base_level = 8000});
+  EXPECT_EQ(planner.Next(layout, {.automatic = false}).value().merge.level, 2U);
+  layout.levels[0].resize(Level0Policy::kMostFiles);
+  EXPECT_EQ(planner.Next(layout, {.automatic = false}).value().merge.level, 1U);
 }
 
 TEST(PlannerTest, ManySmallBlobFilesAreMerged) {
