@@ -1,8 +1,10 @@
 // Deletion of keys whose time has come, found by the expiry index.
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "pkg/base/status.h"
+#include "pkg/exec/keyspace/expiry_index.h"
 #include "pkg/exec/keyspace/field_expiry.h"
 #include "pkg/exec/keyspace/keyspace.h"
 
@@ -12,22 +14,13 @@ namespace {
 // Adds the keys of a partition that are due until there are `limit`.
 absl::Status DueKeys(const Environment& env, Partition partition, size_t limit,
                      std::vector<DueKey>* keys) {
-  std::string begin, end;
-  ExpiryKey(partition, env.expiries->of(partition), {}, &begin);
-  // Without this bound, each seek after a flush would walk the deleted records of all later slots.
-  RecordEnd(partition, RecordKind::kExpiry, &end);
-  const auto it = env.reader.NewIterator(begin, end);
-  int64_t next = kNoExpiry;
-  for (it->SeekToFirst(); it->Valid(); it->Next()) {
-    const int64_t time = TimeOfExpiryKey(it->key());
-    if (time > HiddenUntil(env) || keys->size() == limit) {
-      next = time;
-      break;
-    }
-    keys->push_back({std::string(it->key().substr(kExpiryPrefixBytes)), partition.database});
-  }
-  env.expiries->Found(partition, next);
-  return it->status();
+  const ExpiryIndex index{env.reader, partition, RecordKind::kExpiry};
+  KDB_ASSIGN_OR_RETURN(DueRecords due, index.Due(env.expiries->of(partition), HiddenUntil(env),
+                                                 limit - keys->size()));
+  for (DueRecord& record : due.records)
+    keys->push_back({std::move(record.key), partition.database});
+  env.expiries->Found(partition, due.next_ms);
+  return absl::OkStatus();
 }
 
 absl::StatusOr<std::vector<DueKey>> AllDueKeys(const Environment& env, size_t limit,

@@ -1,14 +1,13 @@
 #include "pkg/exec/keyspace/field_expiry.h"
 
 #include <algorithm>
-#include <memory>
 #include <string>
-#include <vector>
 
 #include "pkg/base/mutant.h"
 #include "pkg/base/status.h"
 #include "pkg/exec/budget.h"
 #include "pkg/exec/keyspace/expired_count.h"
+#include "pkg/exec/keyspace/expiry_index.h"
 #include "pkg/exec/types/collection.h"
 
 namespace kdb::exec {
@@ -17,37 +16,7 @@ namespace {
 // A field counts as one more for this many steps. That bounds the bytes that one step reads.
 constexpr int64_t kStepsPerExpiredField = 5'000;
 
-struct DueHash {
-  int64_t first_ms = 0;
-  std::string key;
-};
-
-std::unique_ptr<storage::Iterator> FieldIndexFrom(const storage::Reader& reader,
-                                                  Partition partition, int64_t from_ms) {
-  std::string begin, end;
-  FieldExpiryKey(partition, from_ms, {}, &begin);
-  RecordEnd(partition, RecordKind::kFieldExpiry, &end);
-  auto it = reader.NewIterator(begin, end);
-  it->SeekToFirst();
-  return it;
-}
-
-// Raises the partition's bound past the hashes that it returns.
-absl::StatusOr<std::vector<DueHash>> TakeDueHashes(const Environment& env, Partition partition,
-                                                   size_t limit) {
-  std::vector<DueHash> hashes;
-  const auto it = FieldIndexFrom(env.reader, partition, env.expiries->of_fields(partition));
-  for (; it->Valid() && hashes.size() < limit; it->Next()) {
-    const int64_t first_ms = TimeOfExpiryKey(it->key());
-    if (first_ms > HiddenUntil(env)) break;
-    hashes.push_back({first_ms, std::string(it->key().substr(kExpiryPrefixBytes))});
-  }
-  KDB_RETURN_IF_ERROR(it->status());
-  env.expiries->FoundFields(partition, it->Valid() ? TimeOfExpiryKey(it->key()) : kNoExpiry);
-  return hashes;
-}
-
-absl::StatusOr<size_t> DeleteFieldsOf(Environment& env, Partition partition, const DueHash& hash,
+absl::StatusOr<size_t> DeleteFieldsOf(Environment& env, Partition partition, const DueRecord& hash,
                                       size_t limit, size_t budget_bytes) {
   size_t used = 0;
   auto run = [&]() -> absl::Status {
@@ -59,17 +28,20 @@ absl::StatusOr<size_t> DeleteFieldsOf(Environment& env, Partition partition, con
   KDB_ASSIGN_OR_RETURN(const bool finished, RunStep(env, run));
   if (finished) return OpBytes(env) >= budget_bytes ? limit : used;
   // This happens only below kDigestLevel. The fields stay hidden, and a later step tries again.
-  env.expiries->LowerFields(partition, hash.first_ms);
+  env.expiries->LowerFields(partition, hash.ms);
   return 1;
 }
 
 absl::StatusOr<size_t> DeleteFieldsIn(Environment& env, Partition partition, size_t limit,
                                       size_t budget_bytes) {
-  KDB_ASSIGN_OR_RETURN(const std::vector<DueHash> hashes, TakeDueHashes(env, partition, limit));
+  const ExpiryIndex index{env.reader, partition, RecordKind::kFieldExpiry};
+  KDB_ASSIGN_OR_RETURN(const DueRecords due,
+                       index.Due(env.expiries->of_fields(partition), HiddenUntil(env), limit));
+  env.expiries->FoundFields(partition, due.next_ms);
   size_t used = 0;
-  for (const DueHash& hash : hashes) {
+  for (const DueRecord& hash : due.records) {
     if (used == limit) {
-      env.expiries->LowerFields(partition, hash.first_ms);
+      env.expiries->LowerFields(partition, hash.ms);
       break;
     }
     KDB_ASSIGN_OR_RETURN(const size_t more,
@@ -118,9 +90,9 @@ absl::StatusOr<size_t> Keyspace::DeleteExpiredFields(std::string_view key, uint8
 absl::Status LookForFieldExpiries(const storage::Reader& reader, shard::Slot slot,
                                   ExpiryBounds& bounds) {
   for (const Partition partition : PartitionsOf(slot)) {
-    const auto it = FieldIndexFrom(reader, partition, 0);
-    KDB_RETURN_IF_ERROR(it->status());
-    if (it->Valid()) bounds.LowerFields(partition, TimeOfExpiryKey(it->key()));
+    const ExpiryIndex index{reader, partition, RecordKind::kFieldExpiry};
+    KDB_ASSIGN_OR_RETURN(const int64_t next_ms, index.Next(0));
+    bounds.LowerFields(partition, next_ms);
   }
   return absl::OkStatus();
 }
