@@ -157,7 +157,7 @@ absl::Status EvalSha(Call& call) {
   const std::string digest = ParseDigest(call.args[1]);
   if (call.args[1].size() != kSha1Digits) return ReplyError(call, kNoScript);
   KDB_ASSIGN_OR_RETURN(const size_t key_count, ScriptKeyCount(call.args));
-  std::string text;
+  std::string_view text;
   ScriptStore store(call.env);
   KDB_ASSIGN_OR_RETURN(const bool found, store.Use(digest, &text));
   if (!found) {

@@ -48,7 +48,7 @@ std::string ParseDigest(std::string_view hex) {
 
 absl::StatusOr<bool> ScriptStore::Read(const storage::Reader& state, std::string_view digest,
                                        Record* record) {
-  std::string bytes;
+  std::string& bytes = record->bytes;
   KDB_ASSIGN_OR_RETURN(const bool found, state.Get(ScriptKey(digest), &bytes));
   if (!found) return false;
   if (!Decode(bytes, record)) return BadRecord("script record", bytes, kVersion);
@@ -89,16 +89,15 @@ absl::StatusOr<bool> ScriptStore::Find(const storage::Reader& state, std::string
                                        std::string* text) {
   Record record;
   KDB_ASSIGN_OR_RETURN(const bool found, Read(state, digest, &record));
-  if (found) *text = std::move(record.text);
+  if (found) *text = record.text;
   return found;
 }
 
-absl::StatusOr<bool> ScriptStore::Use(std::string_view digest, std::string* text) {
-  Record record;
-  KDB_ASSIGN_OR_RETURN(const bool found, Read(env_.reader, digest, &record));
+absl::StatusOr<bool> ScriptStore::Use(std::string_view digest, std::string_view* text) {
+  KDB_ASSIGN_OR_RETURN(const bool found, Read(env_.reader, digest, &used_));
   if (!found) return false;
-  KDB_RETURN_IF_ERROR(Refresh(digest, record));
-  *text = std::move(record.text);
+  KDB_RETURN_IF_ERROR(Refresh(digest, used_));
+  *text = used_.text;
   return true;
 }
 

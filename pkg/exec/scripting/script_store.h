@@ -35,8 +35,9 @@ class ScriptStore {
   static absl::StatusOr<bool> Find(const storage::Reader& state, std::string_view digest,
                                    std::string* text);
 
-  // As Find. In the log it also keeps the script from being forgotten soon.
-  absl::StatusOr<bool> Use(std::string_view digest, std::string* text);
+  // As Find. In the log it also keeps the script from being forgotten soon. The store owns
+  // the text, until the next call.
+  absl::StatusOr<bool> Use(std::string_view digest, std::string_view* text);
 
   // [first, second) of the records that hold the scripts' texts. A move copies them.
   static std::pair<std::string, std::string> TextKeys();
@@ -55,7 +56,8 @@ class ScriptStore {
  private:
   struct Record {
     uint64_t order = 0;  // among those that EVAL brought; 0: SCRIPT LOAD did
-    std::string text;
+    std::string_view text;
+    std::string bytes;  // hold the text after Read
   };
   struct Totals {
     uint64_t loaded = 0;
@@ -77,6 +79,7 @@ class ScriptStore {
   absl::Status EndTry();
 
   Environment& env_;
+  Record used_;
   bool needs_log_ = false;
 };
 
