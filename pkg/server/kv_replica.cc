@@ -126,7 +126,6 @@ absl::Status KvReplica::Open(const catalog::BirthCertificate& birth) {
         LimitKeeper::Parts{.state = *state_,
                            .op_memory = options_.shard.local.op_memory,
                            .proposer = proposer_,
-                           .throttle = throttle_,
                            .executor = *options_.limits_thread,
                            .clock = env_.clock,
                            .metrics = env_.metrics,

@@ -91,7 +91,6 @@ struct LimitKeeper::Database {
   Clock::Duration had_allowance = began;
   Clock::Duration measure_at = began;
   Clock::Duration log_at = began;
-  Clock::Duration rests_until = began;  // so that a move catches up with the evictions
   // A result comes before its changes are visible. Until then, the record still has this revision.
   uint64_t replaced_revision = 0;
   // It doubles while steps end at their number of keys: the victims are smaller than the mean.
@@ -144,8 +143,8 @@ absl::Status LimitKeeper::LookAt(Database& database, const View& view) {
   const bool held = view->hold.Holds(parts_.proposer.NowMs());
   const bool urgent = meter.counting() || !meter.ready() || NeedsMeasurement(limit, held);
   if (urgent || limit.unmeasured_bytes > 0) busy_until_ = now + kMeasureSizeEvery;
-  const bool may_log = !logging_[database.number] && now >= database.rests_until &&
-                       limit.max_bytes != 0 && limit.revision != database.replaced_revision &&
+  const bool may_log = !logging_[database.number] && limit.max_bytes != 0 &&
+                       limit.revision != database.replaced_revision &&
                        view->ownership->owned[shard::SlotOfDatabase(database.number)];
   if (!(urgent && may_log) && now < database.measure_at) return absl::OkStatus();
   database.measure_at = now + kMeasureSizeEvery;
@@ -207,9 +206,6 @@ void LimitKeeper::Log(Database& database, const kv::Measurement& measurement) {
       databases_[number]->replaced_revision = revision;
       databases_[number]->least_keys = least_keys;
       databases_[number]->sweep.Note(step);
-      if (!parts_.throttle.Covers(shard::SlotOfDatabase(number))) return;
-      databases_[number]->rests_until =
-          parts_.clock.Monotonic() + parts_.throttle.RestAfterDeleting(step.evicted_keys);
     });
   };
   parts_.proposer.Propose(kv::EntryKind::kMeasurement, kv::EncodeMeasurement(measurement),

@@ -17,7 +17,6 @@
 #include "pkg/kv/shard_state.h"
 #include "pkg/obs/metrics.h"
 #include "pkg/redis/databases.h"
-#include "pkg/server/moves/slot_throttle.h"
 #include "pkg/server/proposer.h"
 
 namespace kdb::server {
@@ -30,7 +29,6 @@ class LimitKeeper {
     kv::ShardState& state;
     size_t op_memory;  // this replica's setting
     Proposer& proposer;
-    const SlotThrottle& throttle;
     Executor& executor;  // it reads the disk there, and writers may wait for it
     const Clock& clock;
     obs::Registry& metrics;

@@ -79,7 +79,6 @@ class LimitKeeperTest : public ::testing::Test {
   const std::unique_ptr<testing::SimExecutor> executor_ = loop_.NewExecutor("limits");
   ApplyingNode node_{loop_};
   Proposer proposer_{clock_};
-  SlotThrottle throttle_;
   obs::Registry metrics_;
   bool leads_ = true;
   uint64_t seq_ = 0;
@@ -87,7 +86,6 @@ class LimitKeeperTest : public ::testing::Test {
   LimitKeeper keeper_{{.state = *node_.state,
                        .op_memory = 4 << 10,  // a step evicts only a few keys
                        .proposer = proposer_,
-                       .throttle = throttle_,
                        .executor = *executor_,
                        .clock = clock_,
                        .metrics = metrics_,
@@ -108,14 +106,6 @@ TEST_F(LimitKeeperTest, ACacheThatIsWrittenWithoutAPauseStaysNearItsLimit) {
   node_.log.clear();
   Pass(5000);
   EXPECT_TRUE(node_.log.empty()) << "an idle database needs no entries";
-}
-
-TEST_F(LimitKeeperTest, EvictionGoesOnWhileAMoveThrottlesWriters) {
-  throttle_.Start({&kSlot, 1});
-  ASSERT_TRUE(Set(kLimit, /*evicts=*/true).ok());
-  for (int i = 0; i < 50; ++i) ASSERT_EQ(Write(48 << 10), "+OK\r\n");
-  Pass(2000);
-  EXPECT_LE(Stored(), kLimit);
 }
 
 TEST_F(LimitKeeperTest, AKeyLargerThanTheLimitGoesAloneAlsoUnderANewLeader) {

@@ -37,16 +37,19 @@ class BacklogControl {
   // In units of the size at which a scan catches up.
   double Load(const kv::DirtySize& size) const;
   void CatchUpIfDue(kv::PassReader& pass);
+  void WeighChangesAhead(const kv::DirtySize& taken, const kv::DirtySize& behind, size_t scanned);
 
   const MoverOptions& options_;
   MoveSource& source_;
   const std::span<const shard::Slot> slots_;
 
   bool behind_ = false;
+  double load_ahead_ = 0;  // of changes ahead of the cursor, which the scan has not made up for
   size_t last_rest_ = SIZE_MAX;  // in bytes, after the last pass
   int stalled_passes_ = 0;
   // The last readings of the counters of the pass, and of kv::DirtyRecords.
   uint64_t scanned_at_cut_ = 0;
+  uint64_t scanned_ = 0;
   uint64_t read_weight_ = 0;
   uint64_t noted_weight_ = 0;
 };

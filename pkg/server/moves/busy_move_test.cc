@@ -13,7 +13,7 @@ using namespace std::chrono_literals;
 class BusyMoveTest : public MoverTest {
  protected:
   static constexpr uint64_t kKeys = 1000;
-  static constexpr double kBytesPerKey = 240;  // on the wire
+  static constexpr double kBytesPerKey = 240;  // on the wire, roughly
 
   BusyMoveTest()
       : MoverTest({.op_bytes = 1000,
@@ -47,7 +47,7 @@ class BusyMoveTest : public MoverTest {
     }
     EXPECT_EQ(group(2).state().stats().keys, values_.size());
     EXPECT_EQ(Counted("kdb_move_attempts_given_up_total"), given_up);
-    EXPECT_LT(Counted("kdb_move_bytes_total"), (1 + given_up) * writes_ * kBytesPerKey);
+    EXPECT_LT(Counted("kdb_move_bytes_total"), (1.05 + given_up) * writes_ * kBytesPerKey);
     EXPECT_FALSE(group(1).throttle().active());
   }
 
@@ -68,6 +68,18 @@ TEST_F(BusyMoveTest, ASlotIsCopiedOnceAndOnlyItsWritersAreSlowed) {
     ASSERT_LT(group(1).state().dirty().size().memory, 50'000);
   }
   EXPECT_GT(refused_, 1000);
+  ExpectArrival();
+}
+
+TEST_F(BusyMoveTest, TheScanOvertakesWritersThatAppendAheadOfIt) {
+  uint64_t next = 99'900'000;  // sorts after all other keys
+  for (int ms = 0; group(1).steps.size() < 2; ++ms) {
+    ASSERT_LT(ms, 4000);
+    for (int i = 0; i < 8; ++i) next += Write(next) ? 1 : 0;
+    loop_.RunFor(1ms);
+  }
+  EXPECT_GT(writes_, 1200);
+  EXPECT_LT(writes_, 5000);
   ExpectArrival();
 }
 

@@ -145,6 +145,10 @@ bool MoveAttempt::HoldsBack() const {
 void MoveAttempt::EndPass() { backlog_.CaughtUp() ? FreezeOrWait() : StartPass(); }
 
 void MoveAttempt::CountProgress(uint64_t scanned_bytes) {
+  if (scanned_bytes == 0) return;
+  // A slot that has started again no longer waits for the obstacle of an earlier freeze.
+  hindered_since_.reset();
+  obstacle_ = {};
   if (pass_->cursor() <= furthest_) return;
   furthest_ = pass_->cursor();
   parts_.metrics.progress.Increment(static_cast<double>(scanned_bytes));

@@ -44,11 +44,6 @@ void SlotThrottle::Start(std::span<const shard::Slot> slots) {
   active_ = true;
 }
 
-bool SlotThrottle::Covers(shard::Slot slot) const {
-  MutexLock lock(mu_);
-  return active_ && slots_[slot];
-}
-
 void SlotThrottle::Grant(uint64_t weight, uint64_t noted) {
   const auto granted = static_cast<double>(weight);
   MutexLock lock(mu_);

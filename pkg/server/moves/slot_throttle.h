@@ -23,7 +23,6 @@ class SlotThrottle {
   void Start(std::span<const shard::Slot> slots);
   void Stop() { active_ = false; }
   bool active() const { return active_; }
-  bool Covers(shard::Slot slot) const;
   // Lets writes add `weight`. They have really added `noted` since the last call. That sets the
   // price of later writes, because a short command can change many records.
   void Grant(uint64_t weight, uint64_t noted);
@@ -31,7 +30,7 @@ class SlotThrottle {
   // Judges an encoded wire::Batch. If ops exceed the credit, *rewritten gets the batch with those
   // ops marked. False: the batch's version has no such mark, so the whole batch must wait.
   bool Admit(std::string_view batch, std::string* rewritten);
-  // How long the leader rests after it has expired or evicted that many keys.
+  // How long the leader rests after it has deleted that many expired keys.
   Clock::Duration RestAfterDeleting(uint64_t keys) const;
 
  private:
@@ -40,7 +39,7 @@ class SlotThrottle {
 
   std::atomic<bool> active_ = false;
 
-  mutable Mutex mu_;
+  Mutex mu_;
   exec::SlotSet slots_ ABSL_GUARDED_BY(mu_);
   double credit_ ABSL_GUARDED_BY(mu_) = 0;
   double surcharge_ ABSL_GUARDED_BY(mu_) = 0;  // for an op, on top of its arguments

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "pkg/base/apply_levels.h"
 #include "pkg/base/coding.h"
 #include "pkg/redis/script_keys.h"
 #include "pkg/testing/commands/command_drawer.h"
@@ -35,7 +36,7 @@ constexpr wire::ResultCode kResults[] = {
     wire::ResultCode::kMoved,     wire::ResultCode::kNotOwner,   wire::ResultCode::kFrozen,
     wire::ResultCode::kLate,      wire::ResultCode::kByIndex,    wire::ResultCode::kDeferred,
     wire::ResultCode::kPublished, wire::ResultCode::kUnfinished, wire::ResultCode::kHeld,
-    wire::ResultCode::kNeeds,     wire::ResultCode::kThrottled};
+    wire::ResultCode::kNeeds};
 constexpr std::pair<wire::LoanKind, wire::LoanCode> kLoanAnswers[] = {
     {wire::LoanKind::kLend, wire::LoanCode::kDone},
     {wire::LoanKind::kLend, wire::LoanCode::kBusy},
@@ -100,6 +101,7 @@ Coverage::Coverage(uint32_t level)
   });
   for (const std::string_view error : kLimitErrors) others_.emplace(error);
   for (const wire::ResultCode code : kResults) others_.insert(NameOf(code));
+  if (level >= kThrottleLevel) others_.insert(NameOf(wire::ResultCode::kThrottled));
   for (const wire::BatchCode code : kRefusals) others_.insert(NameOf(code));
   for (const auto& [kind, code] : kLoanAnswers) others_.insert(NameOf(kind, code));
   for (const wire::LoanCode code : kRunAnswers) others_.insert(NameOf(code));
