@@ -335,7 +335,8 @@ class Verbs {
     AddServers(archive, "backup or admin");
     archive
         .add_option("--keep", flags_.keep,
-                    "Prune every hour with this retention, such as 14d (m means minutes)")
+                    "Prune every hour with this retention, such as 14d (m means minutes). Also "
+                    "take a backup when the newest is older than half of the retention")
         ->type_name("DURATION");
     archive.add_option("--interval", flags_.interval, "Time between uploads, from 1s to 2m")
         ->type_name("DURATION")

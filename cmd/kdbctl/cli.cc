@@ -51,7 +51,6 @@ Cli::Cli(CLI::App& app) {
   AddMaintenance(app);
   AddTop(app);
   AddCompare(app);
-  AddCompact(app);
   AddReport(app);
   AddStandalone(app);
   AddDemo(app);
@@ -62,6 +61,7 @@ Cli::Cli(CLI::App& app) {
   AddShard(app);
   AddScaling(app);
   AddBalance(app);
+  AddCompact(app);
   AddUsers(app);
   AddDatabases(app);
   AddRecover(app);

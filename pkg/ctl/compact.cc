@@ -59,7 +59,8 @@ std::string FormatCompaction(const catalog::Group& group, const std::vector<absl
         answers[i].ok() ? "compacting" : "not compacting: " + WhyNotCompacting(answers[i]));
   }
   if (std::ranges::any_of(answers, &absl::Status::ok)) {
-    text += "A member is done when its metric kdb_rocksdb_reclaim_queued_tables is 0.\n";
+    text +=
+        "The metric kdb_rocksdb_reclaim_queued_tables rises soon, and returns to 0 at the end.\n";
   }
   return text;
 }

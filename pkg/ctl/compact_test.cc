@@ -37,11 +37,12 @@ TEST_F(CompactTest, FindsOnlyGroupsThatHaveData) {
 TEST_F(CompactTest, SaysWhyAMemberDidNotStart) {
   const std::vector<absl::Status> answers = {
       absl::OkStatus(), absl::UnavailableError("no connection"), absl::UnimplementedError("")};
-  EXPECT_EQ(FormatCompaction(group_, answers, Output::kText),
-            "member 1 at kv1: compacting\n"
-            "member 2 at kv2: not compacting: no connection\n"
-            "member 4 at kv4: not compacting: its release is older than 0.9.0; upgrade it first\n"
-            "A member is done when its metric kdb_rocksdb_reclaim_queued_tables is 0.\n");
+  EXPECT_EQ(
+      FormatCompaction(group_, answers, Output::kText),
+      "member 1 at kv1: compacting\n"
+      "member 2 at kv2: not compacting: no connection\n"
+      "member 4 at kv4: not compacting: its release is older than 0.9.0; upgrade it first\n"
+      "The metric kdb_rocksdb_reclaim_queued_tables rises soon, and returns to 0 at the end.\n");
   EXPECT_THAT(FormatCompaction(group_, answers, Output::kJson),
               ::testing::HasSubstr(R"("trouble": "no connection")"));
 }
