@@ -20,7 +20,9 @@ class FlushTracker final : public rocksdb::EventListener {
     uint64_t flushes = 0;   // completed
     uint64_t errors = 0;    // that end flushes, too
     rocksdb::Status error;  // the last
-    bool failing = false;   // no flush has completed since
+    // An error rules compactions out until a flush completes. A flush without room is no such
+    // error: only a compaction can make that room.
+    bool failing = false;
     // The first that nobody can mend. RocksDB itself refuses writes only some time after it told
     // this.
     rocksdb::Status broken;
@@ -58,7 +60,8 @@ class FlushTracker final : public rocksdb::EventListener {
     if (reason == rocksdb::BackgroundErrorReason::kCompaction && error->IsNoSpace()) return;
     MutexLock lock(mu_);
     ++state_.errors;
-    state_.failing = true;
+    state_.failing = !error->IsNoSpace() || (reason != rocksdb::BackgroundErrorReason::kFlush &&
+                                             reason != rocksdb::BackgroundErrorReason::kFlushNoWAL);
     state_.error = *error;
     if (!error->IsNoSpace() && state_.broken.ok()) state_.broken = *error;
     NoteChangeLocked();

@@ -58,6 +58,23 @@ TEST_F(ReclaimTest, TheRoomOfKeysIsGivenBackOnADiskThatFillsUp) {
   ExpectReclaimed();
 }
 
+TEST_F(ReclaimTest, AFlushWithoutRoomGetsTheRoomOfDeletedKeys) {
+  auto snapshot = engine_->NewSnapshot();  // holds the deleted keys until the flush has failed
+  auto batch = engine_->NewBatch();
+  for (int i = 0; i < kKeys; ++i) batch->Delete(fmt::format("key{:03}", i));
+  ASSERT_TRUE(engine_->Write(*batch).ok() && engine_->Flush().ok());
+  fs_.SetCapacity(3'500'000);
+  batch->Clear();
+  std::string value(900'000, 0);
+  for (char& c : value) c = static_cast<char>(random_.Next());
+  batch->Put("new", value);
+  ASSERT_TRUE(engine_->Write(*batch).ok());
+  ASSERT_TRUE(absl::IsResourceExhausted(engine_->Flush()));
+  snapshot.reset();
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(60);
+  while (!engine_->Flush().ok()) ASSERT_LT(std::chrono::steady_clock::now(), deadline);
+}
+
 TEST(ReclaimRangeTest, TheLowestKeysGoWithoutARewriteOfTheOthers) {
   MemoryFileSystem fs;
   fs.SetCapacity(64 << 20);

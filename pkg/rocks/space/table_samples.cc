@@ -15,7 +15,7 @@ constexpr size_t kMostSamples = 48;  // of one sampler, which ends with at least
 constexpr size_t kLongestSampledKey = 1 << 10;
 
 // Draws the record at every multiple of a stride. The stride doubles whenever the list is full.
-class Sampler {
+class RecordSampler {
  public:
   void Add(Sample::Kind kind, std::string_view key, uint64_t sequence, uint64_t bytes) {
     bytes_ += bytes;
@@ -83,8 +83,8 @@ class SamplesCollector final : public rocksdb::TablePropertiesCollector {
   bool NeedCompact() const override { return has_range_; }
 
  private:
-  Sampler records_;  // by their bytes before compression
-  Sampler blobs_;
+  RecordSampler records_;  // by their bytes before compression
+  RecordSampler blobs_;
   bool has_range_ = false;
 };
 
