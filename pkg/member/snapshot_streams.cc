@@ -1,5 +1,6 @@
 #include "pkg/member/snapshot_streams.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "pkg/base/status.h"
@@ -52,10 +53,16 @@ snapshot::FetcherOptions SnapshotStreams::ForFetcher() const {
   const auto verify = [this](const std::string& dir, const snapshot::Manifest& manifest) {
     return snapshot::VerifyStagedCopy(env_.engine, dir, manifest);
   };
+  // A small disk has a small log. The receiver reports a disk that cannot be measured.
+  uint64_t reserve = snapshot::ReceiverOptions().reserve_bytes;
+  if (const auto space = env_.fs.DiskSpace(options_.paths.dir); space.ok()) {
+    reserve = std::min(reserve, space->total_bytes / 8);
+  }
   return {.receiver = {.paths = options_.paths,
                        .cluster_id = self_.cluster_id,
                        .gid = self_.gid,
                        .part_bytes = options_.part_bytes,
+                       .reserve_bytes = reserve,
                        .verify = verify}};
 }
 

@@ -141,9 +141,13 @@ void Checkpoints::Clear() {
 
 std::optional<Clock::Duration> Checkpoints::Expire() {
   const Clock::Duration now = clock_.Monotonic();
+  // A copy keeps deleted data on the disk, so a nearly full disk drops an unused copy sooner.
+  const absl::StatusOr<FileSystem::Space> space = fs_.DiskSpace(options_.dir);
+  const bool nearly_full = space.ok() && space->available_bytes < space->total_bytes / 10;
+  const Clock::Duration keep = Clock::Duration(options_.keep) / (nearly_full ? 4 : 1);
   std::optional<Clock::Duration> next;
   for (auto it = copies_.begin(); it != copies_.end();) {
-    const Clock::Duration left = it->second.used + options_.keep - now;
+    const Clock::Duration left = it->second.used + keep - now;
     if (left <= Clock::Duration(0)) {
       Remove(it->first);
       it = copies_.erase(it);

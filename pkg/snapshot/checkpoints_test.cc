@@ -99,6 +99,12 @@ TEST_F(CheckpointsTest, ACopyStaysWhileItIsUsed) {
   EXPECT_EQ(CopiesOnDisk(), 0u);
 }
 
+TEST_F(CheckpointsTest, AnUnusedCopyGoesSoonerFromAFullDisk) {
+  ASSERT_TRUE(copies_->Acquire(1).ok());
+  fs_.SetCapacity(24);
+  EXPECT_EQ(copies_->Expire(), std::chrono::seconds(15));
+}
+
 TEST_F(CheckpointsTest, ADamagedCopyIsNotGivenOutAgain) {
   const Manifest first = *copies_->Acquire(1);
   const absl::Status damaged = absl::DataLossError("a bit flipped");

@@ -81,7 +81,7 @@ void Source::Run() {
 
 absl::StatusOr<raftpb::SnapshotReply> Source::Reply(const raftpb::SnapshotRequest& request) {
   KDB_RETURN_IF_ERROR(OpenCopies());
-  ExpireLater(options_.checkpoints.keep);
+  ExpireLater(Clock::Duration(0));
   if (request.has_open()) return Open(request.open());
   if (request.has_part()) return ReadPart(request.part());
   return absl::InvalidArgumentError("a request of unknown kind");
