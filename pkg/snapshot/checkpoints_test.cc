@@ -107,7 +107,7 @@ TEST_F(CheckpointsTest, AnUnusedCopyGoesSoonerFromAFullDisk) {
 
 TEST_F(CheckpointsTest, ADamagedCopyIsNotGivenOutAgain) {
   const Manifest first = *copies_->Acquire(1);
-  const absl::Status damaged = absl::DataLossError("a bit flipped");
+  absl::Status damaged = absl::DataLossError("a bit flipped");
   auto verify = [&](const std::string& dir, const Manifest& manifest) {
     EXPECT_EQ(dir, "/c/" + first.id());
     EXPECT_EQ(manifest.meta().index(), 10u);

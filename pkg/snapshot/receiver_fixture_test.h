@@ -1,6 +1,7 @@
 // A receiver whose questions go straight to another member's copies.
 #pragma once
 
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include <deque>
@@ -56,7 +57,7 @@ class ReceiverTest : public ::testing::Test {
   absl::StatusOr<raftpb::SnapshotMeta> Make(const std::string& dir) {
     EXPECT_TRUE(theirs_.CreateDir(dir).ok());
     for (const auto& [name, content] : files_) {
-      EXPECT_TRUE(WriteFileDurably(theirs_, dir + "/" + name, content).ok());
+      EXPECT_TRUE(WriteFileDurably(theirs_, fmt::format("{}/{}", dir, name), content).ok());
     }
     raftpb::SnapshotMeta meta;
     meta.set_index(50);

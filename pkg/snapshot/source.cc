@@ -81,7 +81,7 @@ void Source::Run() {
 
 absl::StatusOr<raftpb::SnapshotReply> Source::Reply(const raftpb::SnapshotRequest& request) {
   KDB_RETURN_IF_ERROR(OpenCopies());
-  ExpireLater(Clock::Duration(0));
+  ExpireLater(Clock::Duration(options_.checkpoints.keep) / 4);  // the keep of a full disk
   if (request.has_open()) return Open(request.open());
   if (request.has_part()) return ReadPart(request.part());
   return absl::InvalidArgumentError("a request of unknown kind");
