@@ -31,8 +31,8 @@ struct ExpiryIndex {
   absl::StatusOr<int64_t> Next(int64_t from_ms) const;
 
   const storage::Reader& reader;
-  Partition partition;
-  RecordKind kind;  // kExpiry or kFieldExpiry
+  Partition partition = 0;
+  RecordKind kind = RecordKind::kExpiry;  // or kFieldExpiry
 };
 
 }  // namespace kdb::exec

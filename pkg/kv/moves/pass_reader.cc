@@ -52,7 +52,7 @@ bool PassReader::CatchUp(DirtyRecords& dirty) {
 }
 
 void PassReader::Queue(DirtySlots dirty) {
-  for (auto& [slot, changes] : dirty) {
+  for (auto& [slot, changes] : DirtySlots(std::move(dirty))) {
     if (whole_.contains(slot)) continue;  // its scan will take a later snapshot
     if (changes.all) {
       whole_.emplace(slot, std::move(changes));

@@ -3,8 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
-#include "pkg/exec/keyspace/ordered_scan.h"
-#include "pkg/redis/command.h"
+#include "pkg/kv/moves/changes_records.h"
 
 namespace kdb::server {
 namespace {
@@ -16,13 +15,6 @@ constexpr double kLeastSurcharge = 100;
 constexpr double kMostSurcharge = 128 << 10;
 constexpr double kFadePerGrant = 31.0 / 32;
 constexpr std::chrono::microseconds kRestPerDeletedKey{100};
-
-// A flush only shortens the move, and the other commands for all groups change no slot.
-bool ChangesRecords(const wire::CommandArgs& args) {
-  const redis::Command* command = nullptr;
-  return exec::ResolveOnShard(args, &command).ok() && redis::Writes(*command) &&
-         command->route != redis::Route::kAllGroups;
-}
 
 // The op keeps its place in the session, and takes almost no room in the log.
 wire::Op ThrottledInPlaceOf(const wire::Op& op) {
@@ -86,7 +78,7 @@ bool SlotThrottle::Admit(std::string_view batch, std::string* rewritten) {
 bool SlotThrottle::CoversLocked(const wire::Op& op) const {
   for (const uint16_t slot : op.slots) {
     if (slot < shard::kSlots && slots_[slot])
-      return std::ranges::any_of(op.commands, ChangesRecords);
+      return std::ranges::any_of(op.commands, kv::ChangesRecords);
   }
   return false;
 }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <atomic>
+#include <bitset>
 #include <cstdint>
 #include <span>
 #include <string>
@@ -10,7 +11,6 @@
 
 #include "pkg/base/clock.h"
 #include "pkg/base/mutex.h"
-#include "pkg/exec/executor.h"
 #include "pkg/shard/slot.h"
 #include "pkg/wire/batch.h"
 
@@ -40,7 +40,7 @@ class SlotThrottle {
   std::atomic<bool> active_ = false;
 
   Mutex mu_;
-  exec::SlotSet slots_ ABSL_GUARDED_BY(mu_);
+  std::bitset<shard::kSlots> slots_ ABSL_GUARDED_BY(mu_);
   double credit_ ABSL_GUARDED_BY(mu_) = 0;
   double surcharge_ ABSL_GUARDED_BY(mu_) = 0;  // for an op, on top of its arguments
   // Two sums that fade with each grant.
