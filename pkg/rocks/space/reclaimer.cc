@@ -97,7 +97,7 @@ absl::StatusOr<bool> Reclaimer::Work() {
       layout,
       {.room = room, .automatic = automatic, .urgent_only = rests || parts_.has_checkpoint()});
   if (!job) return unsurveyed > 0;
-  absl::StatusOr<bool> ran = Run(*job, layout.blobs.size());
+  absl::StatusOr<bool> ran = Run(*job, layout);
   if (!rests) merging_.balance -= parts_.clock.Monotonic() - planned;
   return ran;
 }
@@ -125,16 +125,18 @@ uint64_t Reclaimer::Horizon(DiskRoom::Pressure pressure) {
   return std::min(horizon, PropertyOf(parts_.db, Names::kOldestSnapshotSequence));
 }
 
-absl::StatusOr<bool> Reclaimer::Run(const Planner::Job& job, size_t all_blob_files) {
+absl::StatusOr<bool> Reclaimer::Run(const Planner::Job& job, const Layout& layout) {
   std::vector<std::string> inputs, outputs;
   for (const Table& table : job.merge.upper) inputs.push_back(table.name);
   rocksdb::CompactionOptions options;
-  options.compression = rocksdb::kDisableCompressionOption;  // means: that of the level
+  // RocksDB's own choice fails an assertion for a level above the base.
+  const std::vector<rocksdb::CompressionType> types = parts_.db.GetOptions().compression_per_level;
+  options.compression = job.merge.level > layout.base_level ? types.back() : types.front();
   options.output_file_size_limit = table_bytes_;
   parts_.cuts.Set(job.cuts);
   if (job.blob_files > 0) {
     const double files = static_cast<double>(job.blob_files) + 0.5;  // RocksDB rounds down
-    CollectBlobs(parts_.db, std::min(files / static_cast<double>(all_blob_files), 1.0));
+    CollectBlobs(parts_.db, std::min(files / static_cast<double>(layout.blobs.size()), 1.0));
   }
   compacting_ = true;
   const rocksdb::Status status =

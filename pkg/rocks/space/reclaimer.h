@@ -66,7 +66,7 @@ class Reclaimer {
   // Returns the sequence number up to which dead records can and should be dropped.
   uint64_t Horizon(DiskRoom::Pressure pressure);
   // False: the job was not possible any more.
-  absl::StatusOr<bool> Run(const Planner::Job& job, size_t all_blob_files);
+  absl::StatusOr<bool> Run(const Planner::Job& job, const Layout& layout);
 
   const Parts parts_;
   const uint64_t table_bytes_;

@@ -145,6 +145,18 @@ TEST_F(ReclaimerTest, AFullDiskIsFreedInPiecesThatFit) {
   EXPECT_LT(Stored(), before - 1.4e6);
 }
 
+TEST_F(ReclaimerTest, Level0IsCutIntoPiecesAboveTheOnlyLevel) {
+  for (int i = 0; i < 220; ++i) Put(Key(i), kSmall);
+  Settle();
+  reclaimer_->QueueAll();
+  Settle();
+  ASSERT_EQ(Layout::Of(*db_).base_level, Layout::Of(*db_).last_level());
+  LeaveFree(90'000);
+  for (int i = 0; i < 110; ++i) Delete(Key(i));
+  Settle();
+  EXPECT_LT(Stored(), 110'000);
+}
+
 TEST_F(ReclaimerTest, AFullDiskRewritesTablesWithoutSamples) {
   Open(/*with_samples=*/false);
   LoadMixed();
