@@ -81,6 +81,7 @@ class ReclaimerTest : public ::testing::Test {
     Settle();
   }
   void LeaveFree(uint64_t bytes) {
+    ASSERT_TRUE(fs_.SyncDir("/db").ok());  // deleted files count until then
     const FileSystem::Space space = *fs_.DiskSpace("/db");
     fs_.SetCapacity(space.total_bytes - space.available_bytes + bytes);
   }
