@@ -1,4 +1,4 @@
-// What the log says of the group's hash check.
+// Hears the log entries of the group's hash check.
 #pragma once
 
 #include <memory>

@@ -56,7 +56,7 @@ class RocksCopy final : public storage::Copy {
  private:
   static constexpr size_t kVerifyBytes = 256 << 10;  // read at once
 
-  // What has no such checksum was read when the copy was opened.
+  // A file without a checksum was read when the copy was opened.
   rocksdb::Status VerifyFile(const rocksdb::LiveFileStorageInfo& info) const {
     if (info.file_checksum == rocksdb::kUnknownFileChecksum) return rocksdb::Status::OK();
     const std::string path = info.directory + "/" + info.relative_filename;

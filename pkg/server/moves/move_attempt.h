@@ -88,7 +88,7 @@ class MoveAttempt {
   uint64_t keys_sent() const { return keys_sent_; }
   uint64_t bytes_sent() const { return bytes_sent_; }
   const std::string& furthest() const { return furthest_; }
-  // What keeps it from handing over, although it goes on.
+  // Tells why the running attempt cannot hand its slots over yet.
   const Obstacle& obstacle() const { return obstacle_; }
   // How long the target has left an op unanswered, counted from its last answer.
   Clock::Duration Silence() const;
