@@ -27,7 +27,8 @@ func drainDuringRoll(e *env) {
 	defer e.atEnd([]string{"kubectl", "uncordon", e.doomed})
 	old := e.podUIDs(component("shard"))
 	e.apply("my", reachable.with(spec{"config": spec{"kv": spec{"log-level": "debug"}}}))
-	e.run("kubectl", "drain", e.doomed, "--ignore-daemonsets", "--delete-emptydir-data", "--timeout=4m")
+	// The volume provisioner may still have bare pods, which delete the volumes of the previous case.
+	e.run("kubectl", "drain", e.doomed, "--force", "--ignore-daemonsets", "--delete-emptydir-data", "--timeout=4m")
 	// The volumes are local, so the node's members wait for it.
 	e.awaitReason("my", "Unschedulable", recovery)
 	e.run("kubectl", "uncordon", e.doomed)
