@@ -47,6 +47,9 @@ class Parts:
     def standalone(self) -> Results:
         systems = [*self._peers("standalone", ("kvrocks", "redis")), *self._ours("standalone", Standalone)]
         yield from self._in_turn(points.plain(((1, 1), (points.CONNECTIONS, 1))), systems, lambda system: system.preload(), flush=True)
+        (work := self.options.dir / "queues").mkdir(exist_ok=True)
+        queue = points.QueuePoint(points.BUSY_BULLMQ, Test(argparse.Namespace(build=self.options.build, seed=0), work))
+        yield from self._in_turn([queue], [*self._peers("standalone", ("redis",)), *self._ours("standalone", Standalone)], None, flush=True)
 
     def slow_syncs(self) -> Results:
         systems = [*self._peers("slow_syncs", ("redis",)), *self._ours("slow_syncs", Kdb, proxies=2)]

@@ -5,7 +5,7 @@ from collections.abc import Callable
 from operator import itemgetter
 from typing import Any
 
-from e2e.bench import slow_points
+from e2e.bench import points, slow_points
 from e2e.bench.tables import NAMES, Target, leader_us, number, ratio, table, times
 
 Run = dict[str, Any]
@@ -25,7 +25,7 @@ def _all_processes_us(run: Run) -> float | None:
 
 # Part -> its caption, and its columns.
 _PARTS: dict[str, tuple[str, dict[str, Figure]]] = {
-    "standalone": ("The standalone", {"ops/s": _RATE, "p99 ms": itemgetter("p99_ms"), "CPU µs": _all_processes_us}),
+    "standalone": ("The standalone", {"ops/s": _RATE, "p99 ms": lambda run: run.get("p99_ms"), "CPU µs": _all_processes_us}),
     "slow_syncs": (f"Syncs of {slow_points.SYNC_MS} ms",
                    {"ops/s": _RATE, "p50 ms": _P50, "p99 ms": itemgetter("p99_ms"), "log entries each": _entries, "CPU µs": leader_us}),
     "slow_reads": (f"Reads of {slow_points.READ_MS} ms, one replica",
@@ -41,6 +41,7 @@ _AIMS: tuple[tuple[str, str, str, Figure, str | None, Target], ...] = (
     ("slow_reads", slow_points.COLD_APPEND, "a cached GET's p99 in ms", _CACHED, None, Target(None, 5, most=True)),
     ("slow_syncs", slow_points.POP, "p50 over Redis", _P50, "redis", Target(None, 1.6, most=True)),
     ("slow_syncs", slow_points.POP, "log entries a job", _entries, None, Target(None, 1.2, most=True)),
+    ("standalone", points.BUSY_BULLMQ, "the standalone's ops/s over Redis", _RATE, "redis", Target(None, 0.9)),
     ("speed", "ZADD c=50 -P 16", "the leader's CPU over Redis's", leader_us, "redis", Target(None, 2, most=True)),
 )
 

@@ -16,6 +16,7 @@ from e2e.clients import queues
 
 CONNECTIONS = 50
 PIPELINES = (1, 16)
+BUSY_BULLMQ = "BullMQ c=50"
 LEASES = "GET c=1 with leases"
 IDLE_SCRIPT = "EVAL that writes nothing c=50"
 JOB_SCRIPT = "EVALSHA of a job's life c=50"
@@ -141,7 +142,8 @@ class QueuePoint:
     test: object
 
     def runs(self, system, seconds, meter):
-        with queue_speed.running(self.test, system, queues.ALL[self.title]) as feeder:
+        name, _, concurrency = self.title.partition(" c=")
+        with queue_speed.running(self.test, system, queues.ALL[name], int(concurrency or 0)) as feeder:
             feeder.run(seconds / 2)  # the programs get faster at first
             while True:
                 yield meter(lambda: feeder.run(seconds))
@@ -250,5 +252,6 @@ def families(clients, test):
             Family(_collections(resp), load=None),
             Family(_scripts(resp)),
             Family([QueuePoint("BullMQ", test)], peers=("redis",), load=None),  # it refuses the version that Kvrocks reports
+            Family([QueuePoint(BUSY_BULLMQ, test)], peers=("redis",), load=None),
             Family([QueuePoint("Sidekiq", test)], load=None),
             Family(kv_api, peers=("etcd",))]

@@ -20,7 +20,8 @@ _HARMLESS = "WARNING: Your Redis instance will evict"  # Sidekiq logs this on Kv
 class _Feeder:
     """Keeps the producer busy with empty jobs."""
 
-    def __init__(self, journal, programs, complaint):
+    def __init__(self, journal, programs, complaint, backlog: int):
+        self._backlog = backlog
         self._complaint = complaint
         self._journal = journal
         self._programs = programs
@@ -32,13 +33,14 @@ class _Feeder:
         first, began = self.ran, time.monotonic()
         self.feed_until(lambda: time.monotonic() - began >= seconds and self.ran > first)
         jobs, took = self.ran - first, time.monotonic() - began
-        self.feed_until(lambda: self.ran == self._fed, backlog=0)
+        self.feed_until(lambda: self.ran == self._fed, draining=True)
         for program in self._programs:
             if found := self._complaint.search(program.output().replace(_HARMLESS, "")):
                 raise NotMeasured(f"the {program.name} logged {found[0]!r}")
         return {"ops": jobs, "all_ops": self.ran - first, "seconds": took, "ops_per_s": jobs / took}
 
-    def feed_until(self, done, backlog=_BACKLOG):
+    def feed_until(self, done, draining: bool = False):
+        backlog = 0 if draining else self._backlog
         progress = time.monotonic()
         while not done():
             for program in self._programs:
@@ -54,17 +56,19 @@ class _Feeder:
 
 
 @contextlib.contextmanager
-def running(test, system, make_queue):
-    """Starts the programs, and yields their feeder. `make_queue` is one of queues.ALL. Several systems may have theirs at once."""
+def running(test, system, make_queue, concurrency: int = 0):
+    """Starts the programs, and yields their feeder. `make_queue` is one of queues.ALL. Several systems may have theirs at once.
+
+    `concurrency` replaces the default of BullMQ's producer and worker."""
     try:
         queue = make_queue(test)
         (path := test.work / f"{system.name}.journal").unlink(missing_ok=True)
         journal, url = Journal(path), f"redis://127.0.0.1:{system.port}/0"
-        env = dict(os.environ, **queue.env, PRODUCER_URL=url, WORKER_URL=url, JOURNAL=str(path))
+        env = dict(os.environ, **queue.env, PRODUCER_URL=url, WORKER_URL=url, JOURNAL=str(path), CONCURRENCY=str(concurrency))
         with contextlib.ExitStack() as stack:
             programs = [stack.enter_context(Program(test, f"{system.name}-{role}", argv, env))
                         for role, argv in (("producer", queue.producer), ("worker", queue.worker))]
-            feeder = _Feeder(journal, programs, queue.complaint)
+            feeder = _Feeder(journal, programs, queue.complaint, _BACKLOG + 2 * concurrency)
             feeder.feed_until(lambda: feeder.ran >= _WARM_UP_JOBS)
             yield feeder
     except (Failure, harness.Skip) as error:

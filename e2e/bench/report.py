@@ -23,6 +23,7 @@ RATIOS = {
     points.IDLE_SCRIPT: Target(None, 0.5),
     points.JOB_SCRIPT: Target(None, 0.6),
     "BullMQ": Target(None, 0.65),
+    points.BUSY_BULLMQ: Target(None, 0.65),
     "Sidekiq": Target(None, 0.85),
 }
 P50_RATIOS = {"SET c=1": Target(2.3, 1.8, most=True)}

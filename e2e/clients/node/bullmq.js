@@ -8,6 +8,7 @@ const { FlowProducer, Queue, QueueEvents, Worker } = require('bullmq');
 const Redis = require('ioredis');
 
 const WAIT_MS = 60000;
+const CONCURRENCY = Number(process.env.CONCURRENCY); // of both programs, if it is set
 
 function journal(verb, number) {
   fs.appendFileSync(process.env.JOURNAL, `${verb} ${number}\n`);
@@ -34,7 +35,7 @@ async function perform(job) {
 function work() {
   const connection = connect(process.env.WORKER_URL);
   // A job whose reply was lost with a proxy runs after its lock has expired. The lock outlasts the proxy's deadline.
-  const worker = new Worker('jobs', perform, { connection, concurrency: 4, lockDuration: 24000, stalledInterval: 1000 });
+  const worker = new Worker('jobs', perform, { connection, concurrency: CONCURRENCY || 4, lockDuration: 24000, stalledInterval: 1000 });
   worker.on('error', complain);
   process.on('SIGTERM', () => worker.close().then(() => connection.quit()));
 }
@@ -50,14 +51,17 @@ async function produce() {
 
   const expected = new Map();
   let lastId = 0;
-  for await (const line of readline.createInterface({ input: process.stdin })) {
-    const number = Number(line);
-    const options = [{ delay: 500 }, { attempts: 2, backoff: 100 }, { priority: 3 }][number % 10];
-    const { id } = await queue.add('double', { number }, options);
-    expected.set(id, 2 * number);
-    lastId = Number(id);
-    journal('sent', number);
-  }
+  const lines = readline.createInterface({ input: process.stdin })[Symbol.asyncIterator]();
+  await Promise.all(Array.from({ length: CONCURRENCY || 1 }, async () => {
+    for (let line = await lines.next(); !line.done; line = await lines.next()) {
+      const number = Number(line.value);
+      const options = [{ delay: 500 }, { attempts: 2, backoff: 100 }, { priority: 3 }][number % 10];
+      const { id } = await queue.add('double', { number }, options);
+      expected.set(id, 2 * number);
+      lastId = Math.max(lastId, Number(id));
+      journal('sent', number);
+    }
+  }));
   const children = [0, 1, 2, 3, 4].map((number) => ({ name: 'square', queueName: 'jobs', data: { number } }));
   expected.set((await flows.add({ name: 'sum', queueName: 'jobs', children })).job.id, 30);
 
