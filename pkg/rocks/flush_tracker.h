@@ -60,8 +60,9 @@ class FlushTracker final : public rocksdb::EventListener {
     if (reason == rocksdb::BackgroundErrorReason::kCompaction && error->IsNoSpace()) return;
     MutexLock lock(mu_);
     ++state_.errors;
-    state_.failing = !error->IsNoSpace() || (reason != rocksdb::BackgroundErrorReason::kFlush &&
-                                             reason != rocksdb::BackgroundErrorReason::kFlushNoWAL);
+    state_.failing = !state_.broken.ok() || !error->IsNoSpace() ||
+                     (reason != rocksdb::BackgroundErrorReason::kFlush &&
+                      reason != rocksdb::BackgroundErrorReason::kFlushNoWAL);
     state_.error = *error;
     if (!error->IsNoSpace() && state_.broken.ok()) state_.broken = *error;
     NoteChangeLocked();

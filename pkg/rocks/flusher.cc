@@ -46,6 +46,11 @@ absl::Status Flusher::AwaitMemory(EngineMetrics& metrics) const {
 
 rocksdb::Status Flusher::Flush() {
   if (!patient_) return Flush(/*rocksdb_waits=*/true);
+  // In RocksDB 9, a flush that is requested after an error displaces the flush of Resume.
+  const FlushTracker::State state = flushes_->state();
+  if (state.errors > resumed_after_ && Property(Properties::kNumImmutableMemTable) > 0) {
+    return state.error;
+  }
   rocksdb::Status status = Flush(/*rocksdb_waits=*/false);
   return status.IsTryAgain() ? Flush(/*rocksdb_waits=*/true) : status;
 }
@@ -91,7 +96,9 @@ rocksdb::Status Flusher::Resume(absl::FunctionRef<bool()> compacting) {
     stuck_ = true;
     rocksdb::CancelAllBackgroundWork(&db_, /*wait=*/false);
   });
+  const uint64_t errors = flushes_->state().errors;
   rocksdb::Status status = db_.Resume();
+  if (status.ok()) resumed_after_ = errors;
   {
     MutexLock lock(mu);
     resumed = true;

@@ -72,7 +72,10 @@ TEST_F(ReclaimTest, AFlushWithoutRoomGetsTheRoomOfDeletedKeys) {
   ASSERT_TRUE(absl::IsResourceExhausted(engine_->Flush()));
   snapshot.reset();
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(60);
-  while (!engine_->Flush().ok()) ASSERT_LT(std::chrono::steady_clock::now(), deadline);
+  while (!engine_->Flush().ok()) {
+    ASSERT_LT(std::chrono::steady_clock::now(), deadline);
+    ASSERT_TRUE(fs_.SyncDir("/db").ok());  // deleted files count until then
+  }
 }
 
 TEST(ReclaimRangeTest, TheLowestKeysGoWithoutARewriteOfTheOthers) {
