@@ -1,17 +1,19 @@
 // Members of a meta group over loopback, without their servers' services.
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include <algorithm>
 #include <atomic>
-#include <filesystem>
 #include <optional>
 
 #include "pkg/base/damage.h"
 #include "pkg/member/group_member.h"
+#include "pkg/member/log_voter.h"
 #include "pkg/member/newcomers.h"
 #include "pkg/meta/meta_replica.h"
 #include "pkg/meta/test_cluster_test.h"
 #include "pkg/net/listener.h"
+#include "pkg/testing/disk/memory_file_system.h"
 #include "pkg/testing/engine/memory_engine.h"
 
 namespace kdb::meta {
@@ -60,14 +62,30 @@ class Host {
     ASSERT_TRUE(member.ok()) << member.status();
     member_ = *std::move(member);
   }
+  // Follows the log from its first entry.
+  void StartVoter(const catalog::BirthCertificate& birth, uint64_t most_entries) {
+    options_.raft.log_hold_bytes = size_t{1} << 30;
+    options_.raft.log_hold_entries = most_entries;
+    ASSERT_TRUE(member::KeepVote(*fs_, options_.data_dir, *storage::NewMemoryEngine()).ok());
+    member::Services services = services_;
+    services.on_fatal = [this](const absl::Status& why) {
+      EXPECT_NE(why.ToString().find("log retention"), std::string::npos) << why;
+      vote_ended = true;
+    };
+    auto voter = member::StartLogVoter(
+        options_, {.kind = datadir::ServerKind::kMeta, .uuid = UuidOf(id_), .birth = birth},
+        services);
+    ASSERT_TRUE(voter.ok()) << voter.status();
+    member_ = *std::move(voter);
+  }
+  void SetCapacity(uint64_t bytes) { fs_->SetCapacity(bytes); }
   void Stop() { member_.reset(); }
   uintmax_t LogBytes() const {
     uintmax_t bytes = 0;
-    for (const auto& file :
-         std::filesystem::directory_iterator(datadir::Paths{options_.data_dir}.log())) {
-      std::error_code gone;
-      const uintmax_t size = file.file_size(gone);
-      if (!gone) bytes += size;
+    const std::string dir = datadir::Paths{options_.data_dir}.log();
+    const std::vector<std::string> names = fs_->List(dir).value();
+    for (const std::string& name : names) {
+      bytes += fs_->FileSize(fmt::format("{}/{}", dir, name)).value_or(0);  // it may be gone
     }
     return bytes;
   }
@@ -78,10 +96,11 @@ class Host {
   std::atomic<bool> fetched = false;
   bool stray_record = false;  // from the next start on its engine holds one, as if of a bug
   std::atomic<bool> damaged = false;
+  std::atomic<bool> vote_ended = false;
 
  private:
   const uint64_t id_;
-  const std::unique_ptr<FileSystem> fs_ = NewPosixFileSystem();
+  const std::unique_ptr<MemoryFileSystem> fs_ = std::make_unique<MemoryFileSystem>();
   SystemClock clock_;
   obs::Registry metrics_;
   const storage::EngineFactory open_engine_ = [this](const std::string& dir) {
@@ -125,7 +144,7 @@ class MetaMemberTest : public ::testing::Test {
     birth_.add_hash_seed(1);
     birth_.add_hash_seed(2);
     for (uint64_t id = 1; id <= kMembers; ++id) {
-      Host& host = hosts_[id - 1].emplace(dir_ / std::to_string(id), id);
+      Host& host = hosts_[id - 1].emplace("/data", id);
       catalog::Member& member = *birth_.add_members();
       member.set_id(id);
       member.set_uuid(UuidOf(id));
@@ -158,18 +177,22 @@ class MetaMemberTest : public ::testing::Test {
       return Leader().log.Propose(command, deadline).ok();
     });
   }
+  // Returns a stopped member that needs a snapshot.
+  Host* LeaveOneBehind() {
+    Register(1, 10);
+    Host* const behind = &Leader() == &*hosts_[0] ? &*hosts_[1] : &*hosts_[0];
+    behind->Stop();
+    for (uint64_t gid = 2; gid < 12; ++gid) Register(gid, CatalogLog::kMaxCommandBytes - 1000);
+    Eventually("the others to cut their logs", [&] { return Leader().LogBytes() < 8 << 20; });
+    return behind;
+  }
 
-  testing::TemporaryDirectory dir_;
   catalog::BirthCertificate birth_;
   std::array<std::optional<Host>, kMembers> hosts_;
 };
 
 TEST_F(MetaMemberTest, OneThatIsFarBehindStartsAgainOnASnapshot) {
-  Register(1, 10);
-  Host* const behind = &Leader() == &*hosts_[0] ? &*hosts_[1] : &*hosts_[0];
-  behind->Stop();
-  for (uint64_t gid = 2; gid < 12; ++gid) Register(gid, CatalogLog::kMaxCommandBytes - 1000);
-  Eventually("the others to cut their logs", [&] { return Leader().LogBytes() < 8 << 20; });
+  Host* const behind = LeaveOneBehind();
   behind->Start(birth_);
   Eventually("a snapshot", [&] { return behind->fetched.load(); });
   behind->Stop();
@@ -177,6 +200,23 @@ TEST_F(MetaMemberTest, OneThatIsFarBehindStartsAgainOnASnapshot) {
   EXPECT_GE(behind->hub.Latest()->catalog().groups_size(), 2);  // of its log it had the first alone
   Register(12, 10);
   Eventually("the last group", [&] { return behind->hub.Latest()->catalog().groups_size() == 12; });
+}
+
+TEST_F(MetaMemberTest, ASnapshotFitsOnADiskSmallerThanTheUsualReserve) {
+  Host* const behind = LeaveOneBehind();
+  behind->SetCapacity(snapshot::ReceiverOptions().reserve_bytes - 1);
+  behind->Start(birth_);
+  Eventually("a snapshot", [&] { return behind->fetched.load(); });
+}
+
+TEST_F(MetaMemberTest, ALogVoterStopsAtItsLimitOfEntries) {
+  constexpr uint64_t kMostEntries = 10;
+  Register(1, 10);
+  Host& voter = *hosts_[2];
+  voter.Stop();
+  voter.StartVoter(birth_, kMostEntries);
+  for (uint64_t i = 0; i < kMostEntries; ++i) Register(2 + i, 10);
+  Eventually("the end of the vote", [&] { return voter.vote_ended.load(); });
 }
 
 TEST_F(MetaMemberTest, ACatalogThatIsNotLikeTheOthersIsFound) {
