@@ -47,7 +47,7 @@ void AddKvSettings(config::Settings& s, server::KvOptions* kv, rocks::Options* r
              "Memory for tracking which keys exist, so that an overwrite needs no lookup; 0: off",
              0, 1ull << 40);
   s.AddBytes("value-cache", &kv->value_cache_bytes,
-             "Memory for caching records of up to 4 KiB for reads; 0: off", 0, 1ull << 40);
+             "Memory for caching scripts, and records of up to 4 KiB; 0: off", 0, 1ull << 40);
   s.AddBytes(
       "op-memory", &kv->shard.local.op_memory,
       "Memory for the writes and replies of one transaction or script. The leader's value applies",

@@ -6,6 +6,7 @@
 
 #include "pkg/base/status.h"
 #include "pkg/exec/keyspace/encoding.h"
+#include "pkg/exec/scripting/script_store.h"
 #include "pkg/storage/table_damage.h"
 
 namespace kdb::kv {
@@ -101,7 +102,10 @@ std::vector<std::pair<std::string, std::string>> ShardState::KeyRanges() {
 }
 
 std::vector<std::pair<std::string, std::string>> ShardState::ValueRanges() {
-  return exec::RangesOf(exec::RecordKind::kPage);
+  auto ranges = exec::RangesOf(exec::RecordKind::kPage);
+  // Every call reads the records of its script or function (FORMAT.md).
+  ranges.emplace_back(exec::ScriptStore::TextKeys().first, "\xff\xff\x27");
+  return ranges;
 }
 
 absl::Status ShardState::Load() {

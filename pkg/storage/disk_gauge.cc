@@ -31,6 +31,9 @@ class MeasuredSnapshot final : public Snapshot {
     gauge_.Measure([&] { found = snapshot_->GetSmall(key, value); });
     return found;
   }
+  void Prefetch(std::span<const std::string_view> keys) const override {
+    snapshot_->Prefetch(keys);  // not measured: it waits for other threads on a fast disk too
+  }
   std::unique_ptr<Iterator> NewIterator(std::string_view lower,
                                         std::string_view upper) const override {
     return snapshot_->NewIterator(lower, upper);

@@ -120,12 +120,13 @@ void EngineCaches::AddChanges(const Generation& changes, uint64_t version, Write
   if (deleted != nullptr) {
     deleted->AddTo(batch);
     const Overlap values = OverlapOf(value_ranges_, deleted->Joined());
-    if (ForgetKeys(deleted->Joined()) || values.whole.any() || !values.parts.empty()) {
+    const bool forgot_keys = ForgetKeys(deleted->Joined());
+    if (forgot_keys || values.whole.any() || !values.parts.empty()) {
       has_values = has_values && values_.EraseIf([deleted](std::string_view key) {
         return deleted->Contains(key);
       });
-      StartLearning();  // there may be room now
     }
+    if (forgot_keys) StartLearning();  // there may be room now
   }
   KeyCache::Bulk keys(keys_);
   TagCursor tags(ranges_), value_tags(value_ranges_);

@@ -31,6 +31,7 @@ class EngineCaches {
 
   const KeyCache& keys() const { return keys_; }
   const ValueCache& values() const { return values_; }
+  bool InKeyRanges(std::string_view key) const { return RangeOf(ranges_, key).has_value(); }
   // Whether the key cache is sure that the engine lacks the key.
   bool IsKnownAbsent(std::string_view key) const;
   // The answer is not certain if the caches are newer than `version` of the engine.

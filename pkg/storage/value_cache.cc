@@ -9,6 +9,7 @@
 #include "pkg/base/random.h"
 #include "pkg/storage/prefetch.h"
 #include "pkg/storage/record_ring.h"
+#include "pkg/storage/system_record.h"
 
 namespace kdb::storage {
 namespace {
@@ -21,10 +22,6 @@ SipKey ValueSeedOf(uint64_t seed) {
   return {random.Next(), random.Next()};
 }
 
-bool IsShort(std::string_view key, std::string_view value) {
-  return key.size() + value.size() <= ValueCache::kMaxRecordBytes;
-}
-
 }  // namespace
 
 class ValueCache::Segment {
@@ -35,7 +32,9 @@ class ValueCache::Segment {
   RecordRing ring ABSL_GUARDED_BY(mu);
 };
 
-ValueCache::ValueCache(size_t bytes, uint64_t seed) : seed_(ValueSeedOf(seed)) {
+ValueCache::ValueCache(size_t bytes, uint64_t seed)
+    : seed_(ValueSeedOf(seed)),
+      max_system_bytes_(std::clamp(bytes / 16, kMaxRecordBytes, kMaxSystemRecordBytes)) {
   if (bytes < kFewestBytes) return;
   segments_.resize(std::max<size_t>(bytes / kSegmentBytes, 1));
   for (std::unique_ptr<Segment>& segment : segments_) {
@@ -45,6 +44,11 @@ ValueCache::ValueCache(size_t bytes, uint64_t seed) : seed_(ValueSeedOf(seed)) {
 }
 
 ValueCache::~ValueCache() = default;
+
+bool ValueCache::IsShort(std::string_view key, std::string_view value) const {
+  const size_t bytes = key.size() + value.size();
+  return bytes <= kMaxRecordBytes || (bytes <= max_system_bytes_ && key >= SystemRecordKey());
+}
 
 ValueCache::Place ValueCache::PlaceOf(std::string_view key) const {
   const uint64_t hash = SipHash24(seed_, key);

@@ -24,6 +24,8 @@ namespace kdb::storage {
 class ValueCache {
  public:
   static constexpr size_t kMaxRecordBytes = 4 << 10;  // key and value
+  // System records, such as scripts, are few and hot. One may take a sixteenth of a small cache.
+  static constexpr size_t kMaxSystemRecordBytes = UINT16_MAX;
 
   // Grows up to `bytes`; with less than 16 KiB it holds nothing. `seed`: of its hashes.
   ValueCache(size_t bytes, uint64_t seed);
@@ -53,8 +55,10 @@ class ValueCache {
     uint32_t hash;
   };
   Place PlaceOf(std::string_view key) const;
+  bool IsShort(std::string_view key, std::string_view value) const;
 
   const SipKey seed_;
+  const size_t max_system_bytes_;
   // Many, for each grows by itself, and whoever looks for a key there waits.
   std::vector<std::unique_ptr<Segment>> segments_;
   std::atomic<uint64_t> version_ = 0;

@@ -29,6 +29,17 @@ TEST(ValueCacheTest, RefusesWhatAReaderFoundInAnEarlierVersion) {
   EXPECT_EQ(Cached(cache, "k", 1), "(none)");
 }
 
+TEST(ValueCacheTest, OnlySystemRecordsMayBeLong) {
+  const std::string script = "\xff\xff script", text(60'000, 'v');
+  EXPECT_FALSE(ValueCache(64 << 10, 1).Fill(script, text, 0));
+  ValueCache cache(1 << 20, 1);
+  EXPECT_FALSE(cache.Fill("k", text, 0));
+  ASSERT_TRUE(cache.Fill(script, text, 0));
+  EXPECT_TRUE(Cached(cache, script, 0) == text);
+  cache.Offer(script, text + text);
+  EXPECT_EQ(Cached(cache, script, 0), "(none)");
+}
+
 TEST(ValueCacheTest, AValueThatGrowsTooLongIsForgotten) {
   ValueCache cache(1 << 20, 1);
   const std::string longest(ValueCache::kMaxRecordBytes - 1, 'v');

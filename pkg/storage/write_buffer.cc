@@ -114,6 +114,7 @@ struct View {
   std::shared_ptr<const Reader> engine;
   std::shared_ptr<const Reader> memory;  // the same without its disk
   uint64_t version = 0;                  // of these two, for the value cache
+  const DiskGauge* disk = nullptr;
 };
 
 class Moment final : public Reader {
@@ -165,6 +166,7 @@ class Moment final : public Reader {
     std::vector<std::string_view> missed;
     missed.reserve(hashed.size());
     for (const Memtable::HashedKey& key : hashed) missed.push_back(key.key);
+    if (!memory_only_ && view_->disk != nullptr && view_->disk->slow()) FetchFromDisk(missed);
     return missed;
   }
   // Of what memory holds; nullptr: the engine has to be asked.
@@ -179,6 +181,14 @@ class Moment final : public Reader {
  private:
   // Up to this version, the engine is right about the keys that neither generation has.
   uint64_t last_version() const { return view_->version + (view_->written ? 0 : 1); }
+  // Leaves out the keys of the key ranges, because writes seldom need their values.
+  void FetchFromDisk(std::vector<std::string_view> keys) const {
+    std::string value;
+    std::erase_if(keys, [&](std::string_view key) {
+      return caches_.InKeyRanges(key) || caches_.values().Get(key, last_version(), &value);
+    });
+    if (!keys.empty()) engine().Prefetch(keys);
+  }
   absl::StatusOr<bool> GetUnchanged(std::string_view key, std::string* value, Lookup lookup) const {
     if (caches_.values().Get(key, last_version(), value)) return true;
     if (lookup == Lookup::kByWriter && caches_.IsKnownAbsent(key)) return false;
@@ -327,6 +337,7 @@ class BufferedEngine final : public Engine {
   std::shared_ptr<View> OverEngine() const {
     auto view = std::make_shared<View>();
     view->engine = Measured(engine_->NewSnapshot(), disk_);
+    view->disk = disk_;
     view->memory = engine_->NewMemorySnapshot();
     view->version = caches_.values().version();
     return view;
@@ -408,11 +419,14 @@ class BufferedEngine final : public Engine {
   absl::Status WriteOlder() ABSL_EXCLUSIVE_LOCKS_REQUIRED(caches_.engine_mu()) {
     const std::shared_ptr<const View> before = Present();
     if (before->written) return absl::OkStatus();
-    std::unique_ptr<WriteBatch> batch = engine_->NewBatch();
+    std::unique_ptr<WriteBatch> batch =
+        spare_batch_ ? std::move(spare_batch_) : engine_->NewBatch();
     caches_.AddChanges(before->older, before->version + 1, *batch);
     if (KDB_MUTANT(flush_runs_ahead)) AddNewestSystemRecord(*batch);
     KDB_RETURN_IF_ERROR(engine_->Write(*batch));
     failed_ = false;
+    batch->Clear();
+    if (!IsOversize(before->older)) spare_batch_ = std::move(batch);
     batch.reset();
     std::shared_ptr<View> after = OverEngine();
     if (!IsOversize(before->older)) after->older = before->older;
@@ -476,7 +490,9 @@ class BufferedEngine final : public Engine {
   // Its lock is held while the older generation is written to engine_.
   mutable EngineCaches caches_;
   size_t written_keys_ ABSL_GUARDED_BY(caches_.engine_mu()) = 0;  // of the last generation
-  // Of who changes the younger generation, or which it is.
+  // A new batch would grow by copying, and take a page fault for every 4 KiB.
+  std::unique_ptr<WriteBatch> spare_batch_ ABSL_GUARDED_BY(caches_.engine_mu());
+  // Guards writes to the younger generation, and its replacement.
   Mutex write_mu_;
   // The next generation, made ahead: clearing its index takes long.
   std::shared_ptr<Memtable> spare_ ABSL_GUARDED_BY(write_mu_);

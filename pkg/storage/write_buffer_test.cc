@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "pkg/storage/disk_gauge.h"
 #include "pkg/storage/write_buffer_fixture_test.h"
 #include "pkg/testing/engine/engine_contract_test.h"
 #include "pkg/testing/engine/forwarding_engine.h"
@@ -305,13 +306,19 @@ class ScannedEngine final : public ForwardingEngine {
  public:
   using ForwardingEngine::ForwardingEngine;
   std::unique_ptr<Snapshot> NewSnapshot() const override {
-    return std::make_unique<Scanned>(ForwardingEngine::NewSnapshot());
+    return std::make_unique<Scanned>(ForwardingEngine::NewSnapshot(), fetched);
   }
+
+  mutable std::vector<std::string> fetched;  // by Prefetch
 
  private:
   class Scanned final : public Snapshot {
    public:
-    explicit Scanned(std::unique_ptr<Snapshot> snapshot) : snapshot_(std::move(snapshot)) {}
+    Scanned(std::unique_ptr<Snapshot> snapshot, std::vector<std::string>& fetched)
+        : snapshot_(std::move(snapshot)), fetched_(fetched) {}
+    void Prefetch(std::span<const std::string_view> keys) const override {
+      fetched_.insert(fetched_.end(), keys.begin(), keys.end());
+    }
     absl::StatusOr<bool> Get(std::string_view, std::string*) const override {
       return absl::DataLossError("asked");
     }
@@ -322,6 +329,7 @@ class ScannedEngine final : public ForwardingEngine {
 
    private:
     const std::unique_ptr<Snapshot> snapshot_;
+    std::vector<std::string>& fetched_;
   };
 };
 
@@ -347,6 +355,23 @@ TEST_F(FirstByteTest, GetNeedsNoEngineForAKeyThatIsKnownAbsent) {
   EXPECT_FALSE(engine_->Get("a1", &value).value());
   EXPECT_FALSE(engine_->Get("b1", &value).ok());  // it is outside the ranges
   EXPECT_FALSE(engine_->NewSnapshot()->Get("a1", &value).ok());
+}
+
+TEST_F(FirstByteTest, OnlyASlowDiskFetchesAheadWhatMemoryLacks) {
+  const SystemClock clock;
+  DiskGauge disk(clock);
+  auto below = std::make_unique<ScannedEngine>(*memory_);
+  const std::vector<std::string>& fetched = below->fetched;
+  engine_ = NewBufferedEngine(
+      std::move(below), {.bytes = 1 << 20, .key_ranges = {{"a", "b"}}, .disk = &disk}, executor_);
+  ASSERT_TRUE(Put("buffered", "v").ok());
+  const std::vector<std::string_view> keys = {"a1", "buffered", "cold"};
+  engine_->Prefetch(keys);
+  while (!disk.slow()) disk.NoteWait(std::chrono::seconds(1));
+  engine_->NewMemorySnapshot()->Prefetch(keys);
+  EXPECT_TRUE(fetched.empty());
+  engine_->NewSnapshot()->Prefetch(keys);
+  EXPECT_EQ(fetched, std::vector<std::string>{"cold"});
 }
 
 TEST_F(FirstByteTest, KeysAreLearnedInAHurryWhileWritesHaveToAskTheEngine) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "pkg/base/check.h"
 
@@ -13,6 +14,35 @@ constexpr size_t kBytesPerLoadedEntry = 56;
 // of the command have more than the second.
 constexpr size_t kMostCachedByTree = 1 << 20;
 constexpr size_t kMostCachedByCommand = 8 << 20;
+constexpr size_t kLeavesAhead = 16;
+
+// A walk has read the two leaves before `index`, in either direction. Returns the range of children
+// to prefetch, which is empty except at every 16th leaf of a walk.
+std::pair<size_t, size_t> LeavesAhead(TreeNode& parent, size_t index) {
+  const size_t children = parent.page.entries();
+  const auto has_two_from = [&](size_t first) {
+    return parent.FindChild(first) != nullptr && parent.FindChild(first + 1) != nullptr;
+  };
+  if (index % kLeavesAhead == 2 && has_two_from(index - 2)) {
+    return {index, std::min(index + kLeavesAhead, children)};
+  }
+  if ((children - 1 - index) % kLeavesAhead == 2 && has_two_from(index + 1)) {
+    return {index + 1 - std::min(index + 1, kLeavesAhead), index + 1};
+  }
+  return {};
+}
+
+// No budget pays for this, and no result depends on it.
+void PrefetchLeaves(const storage::Reader& reader, Partition partition, uint64_t generation,
+                    TreeNode& parent, size_t index) {
+  const auto [first, end] = LeavesAhead(parent, index);
+  std::vector<std::string> keys;
+  for (size_t i = first; i < end; ++i) {
+    if (parent.FindChild(i) != nullptr) continue;
+    PageKey(partition, generation, parent.page.At(i).child, &keys.emplace_back());
+  }
+  if (keys.size() > 1) reader.Prefetch(std::vector<std::string_view>(keys.begin(), keys.end()));
+}
 
 }  // namespace
 
@@ -48,6 +78,9 @@ void Tree::Load(std::string&& page, Node& node) {
 
 Tree::Node& Tree::Child(Node& parent, size_t index) {
   if (Node* loaded = parent.FindChild(index)) return *loaded;
+  if (parent.page.height() == 1) {
+    PrefetchLeaves(work_.env().reader, partition_, meta_.generation, parent, index);
+  }
   const PageEntry entry = parent.page.At(index);
   const Subtree subtree{static_cast<uint8_t>(parent.page.height() - 1), entry.child};
   std::string page = pool().TakeBuffer();

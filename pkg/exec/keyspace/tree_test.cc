@@ -5,17 +5,34 @@
 
 #include <functional>
 #include <map>
+#include <set>
 
 #include "pkg/base/damage.h"
 #include "pkg/base/random.h"
 #include "pkg/exec/keyspace/slot_audit.h"
 #include "pkg/exec/test_shard_test.h"
+#include "pkg/testing/engine/forwarding_engine.h"
 #include "pkg/testing/engine/memory_engine.h"
 
 namespace kdb::exec {
 namespace {
 
 using Model = std::vector<std::pair<std::string, std::string>>;
+
+class PageReads final : public storage::ForwardingEngine {
+ public:
+  using ForwardingEngine::ForwardingEngine;
+  absl::StatusOr<bool> Get(std::string_view key, std::string* value) const override {
+    ++(unread.erase(std::string(key)) > 0 ? prefetched : single);
+    return ForwardingEngine::Get(key, value);
+  }
+  void Prefetch(std::span<const std::string_view> keys) const override {
+    for (const std::string_view key : keys) unread.emplace(key);
+  }
+
+  mutable std::set<std::string> unread;
+  mutable size_t prefetched = 0, single = 0;
+};
 
 class TreeTest : public ::testing::Test {
  protected:
@@ -116,7 +133,8 @@ class TreeTest : public ::testing::Test {
   }
 
   const std::unique_ptr<storage::Engine> engine_ = storage::NewMemoryEngine();
-  storage::Overlay overlay_{*engine_};
+  PageReads reads_{*engine_};
+  storage::Overlay overlay_{reads_};
   storage::Overlay::Meter meter_{overlay_};
   TestCounts counts_;
   ExpiryBounds bounds_;
@@ -133,6 +151,22 @@ class TreeTest : public ::testing::Test {
   size_t records_written_ = 0;
   absl::Status audited_;
 };
+
+TEST_F(TreeTest, OnlyAWalkPrefetchesLeaves) {
+  constexpr uint64_t kElements = 2000;
+  env_.limits.page_bytes = 1024;
+  Fill(kElements, std::string(100, 'v'));
+  for (uint64_t rank = 0; rank < kElements; rank += 7) Change([&](Tree& tree) { tree.At(rank); });
+  EXPECT_EQ(reads_.prefetched, 0U);
+  for (const bool forward : {true, false}) {
+    reads_.prefetched = reads_.single = 0;
+    Change([&](Tree& tree) {
+      for (uint64_t i = 0; i < kElements; ++i) tree.At(forward ? i : kElements - 1 - i);
+    });
+    EXPECT_GT(reads_.prefetched, 10 * reads_.single) << forward;
+    EXPECT_TRUE(reads_.unread.empty());
+  }
+}
 
 TEST_F(TreeTest, AgreesWithAModel) {
   for (uint64_t seed = 1; seed <= 12; ++seed) {

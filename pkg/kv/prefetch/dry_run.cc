@@ -41,6 +41,9 @@ class BoundedReader final : public storage::Reader {
   absl::StatusOr<std::optional<char>> FirstByte(std::string_view key) const override {
     return snapshot_.FirstByte(key);
   }
+  void Prefetch(std::span<const std::string_view> keys) const override {
+    if (bytes_ < DryRun::kMaxBytes && wanted_()) snapshot_.Prefetch(keys);
+  }
   std::unique_ptr<storage::Iterator> NewIterator(std::string_view,
                                                  std::string_view) const override {
     return std::make_unique<storage::FailedIterator>(absl::CancelledError());
