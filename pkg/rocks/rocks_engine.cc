@@ -114,7 +114,7 @@ class RocksEngine final : public storage::Engine {
   }
   std::unique_ptr<storage::WriteBatch> NewBatch() override { return std::make_unique<Batch>(); }
   std::unique_ptr<storage::Snapshot> NewSnapshot() const override {
-    return NewRocksSnapshot(*db_, *range_deletes_, *level0_, *reclaimer_);
+    return NewRocksSnapshot(*db_, *range_deletes_, *level0_, *reclaimer_, read_pool_);
   }
   std::unique_ptr<storage::Snapshot> NewMemorySnapshot() const override {
     return NewRocksMemorySnapshot(*db_, *level0_);
@@ -347,6 +347,7 @@ class RocksEngine final : public storage::Engine {
   std::optional<Flusher> flusher_;        // of db_, once that is open
   mutable std::optional<Level0> level0_;  // likewise
   mutable std::optional<Reclaimer> reclaimer_;
+  mutable ReadPool read_pool_;
   std::unique_ptr<Executor> reclaim_thread_;  // null without disk_
 };
 

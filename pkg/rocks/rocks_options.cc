@@ -22,7 +22,8 @@ namespace {
 constexpr uint32_t kTableFormat = 5;
 constexpr rocksdb::ChecksumType kTableChecksum = rocksdb::kXXH3;
 
-constexpr size_t kBlockBytes = 4 << 10;
+// With blocks of 4 KiB, tables take longer to write, and their index outgrows the cache sooner.
+constexpr size_t kBlockBytes = 16 << 10;
 constexpr int kCacheShardBits = 4;
 constexpr uint64_t kFirstLevelBytes = 512 << 20;
 // Files of level 0 that may arrive while it is being compacted.
@@ -59,8 +60,9 @@ rocksdb::CompressionType BestOf(std::initializer_list<rocksdb::CompressionType> 
 // With small partitions of indexes and filters, a Get of a new key takes twice as long. But a small
 // cache cannot hold all of them, and each cold Get then reads and decompresses whole partitions.
 uint64_t PartitionBytes(uint64_t block_cache_bytes) {
-  constexpr uint64_t kPartitionsInCache = 8192, kLargestPartition = 64 << 10;
-  return std::clamp<uint64_t>(block_cache_bytes / kPartitionsInCache, kBlockBytes,
+  constexpr uint64_t kPartitionsInCache = 8192, kSmallestPartition = 4 << 10,
+                     kLargestPartition = 64 << 10;
+  return std::clamp<uint64_t>(block_cache_bytes / kPartitionsInCache, kSmallestPartition,
                               kLargestPartition);
 }
 
@@ -69,7 +71,7 @@ uint64_t PartitionBytes(uint64_t block_cache_bytes) {
 size_t ReadaheadBytes(uint64_t block_cache_bytes) {
   constexpr uint64_t kMostBuffers = 64, kLargestBuffer = 2 << 20;
   static_assert(Level0Policy::kMostFiles + kFilesUntilStop < kMostBuffers);
-  return std::clamp<uint64_t>(block_cache_bytes / kMostBuffers, 4 * kBlockBytes, kLargestBuffer);
+  return std::clamp<uint64_t>(block_cache_bytes / kMostBuffers, kBlockBytes, kLargestBuffer);
 }
 
 // A container sees all cores of its node, so the memory limits the number too.

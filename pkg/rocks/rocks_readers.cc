@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <chrono>
 #include <optional>
+#include <vector>
 
 #include "pkg/rocks/env_adapter.h"
 #include "pkg/rocks/rocks_options.h"
@@ -137,8 +138,12 @@ absl::StatusOr<bool> GetFromMemory(rocksdb::DB& db, const rocksdb::ReadOptions& 
 class RocksSnapshot final : public storage::Reader {
  public:
   RocksSnapshot(rocksdb::DB& db, const RangeDeletes& range_deletes, Level0& level0,
-                Reclaimer& reclaimer)
-      : db_(db), range_deletes_(range_deletes), level0_(level0), reclaimer_(reclaimer) {
+                Reclaimer& reclaimer, ReadPool& pool)
+      : db_(db),
+        range_deletes_(range_deletes),
+        level0_(level0),
+        reclaimer_(reclaimer),
+        pool_(pool) {
     options_.snapshot = db_.GetSnapshot();
   }
   ~RocksSnapshot() override { db_.ReleaseSnapshot(options_.snapshot); }
@@ -153,6 +158,23 @@ class RocksSnapshot final : public storage::Reader {
     if (!found.ok() || !*found || value->size() < kMinBlobBytes) return found;
     // RocksDB has copied it from memory. The caller must not keep it while it waits for others.
     return absl::OutOfRangeError("a large value");
+  }
+  // Loads the keys' blocks side by side, and waits for them.
+  void Prefetch(std::span<const std::string_view> keys) const override {
+    rocksdb::ReadOptions cached = FromMemory();
+    cached.snapshot = options_.snapshot;
+    std::vector<std::string_view> cold;
+    std::string value;
+    for (const std::string_view key : keys) {
+      if (!GetFromMemory(db_, cached, key, &value).ok()) cold.push_back(key);
+    }
+    if (cold.size() < 2 || pool_.crowded()) return;
+    pool_.ForEach(cold, [this](std::string_view key) {
+      const WithoutBlobs small;
+      rocksdb::PinnableSlice found;
+      // The Get that needs the record reads it again, and reports the error.
+      db_.Get(options_, db_.DefaultColumnFamily(), ToSlice(key), &found).PermitUncheckedError();
+    });
   }
   std::unique_ptr<storage::Iterator> NewIterator(std::string_view lower,
                                                  std::string_view upper) const override {
@@ -177,6 +199,7 @@ class RocksSnapshot final : public storage::Reader {
   const RangeDeletes& range_deletes_;
   Level0& level0_;
   Reclaimer& reclaimer_;
+  ReadPool& pool_;
   rocksdb::ReadOptions options_;
 };
 
@@ -222,8 +245,9 @@ std::unique_ptr<storage::Iterator> NewRocksIterator(rocksdb::DB& db,
 
 std::unique_ptr<storage::Snapshot> NewRocksSnapshot(rocksdb::DB& db,
                                                     const RangeDeletes& range_deletes,
-                                                    Level0& level0, Reclaimer& reclaimer) {
-  return std::make_unique<RocksSnapshot>(db, range_deletes, level0, reclaimer);
+                                                    Level0& level0, Reclaimer& reclaimer,
+                                                    ReadPool& pool) {
+  return std::make_unique<RocksSnapshot>(db, range_deletes, level0, reclaimer, pool);
 }
 
 std::unique_ptr<storage::Snapshot> NewRocksMemorySnapshot(rocksdb::DB& db, Level0& level0) {

@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "pkg/rocks/range_deletes.h"
+#include "pkg/rocks/read_pool.h"
 #include "pkg/rocks/space/level0.h"
 #include "pkg/rocks/space/reclaimer.h"
 #include "pkg/storage/engine.h"
@@ -23,7 +24,8 @@ std::unique_ptr<storage::Iterator> NewRocksIterator(rocksdb::DB& db,
                                                     std::string_view lower, std::string_view upper);
 std::unique_ptr<storage::Snapshot> NewRocksSnapshot(rocksdb::DB& db,
                                                     const RangeDeletes& range_deletes,
-                                                    Level0& level0, Reclaimer& reclaimer);
+                                                    Level0& level0, Reclaimer& reclaimer,
+                                                    ReadPool& pool);
 std::unique_ptr<storage::Snapshot> NewRocksMemorySnapshot(rocksdb::DB& db, Level0& level0);
 
 }  // namespace kdb::rocks

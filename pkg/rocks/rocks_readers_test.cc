@@ -41,6 +41,18 @@ TEST_F(RocksReadersTest, GetSmallRefusesALargeValueBeforeItIsFlushed) {
   EXPECT_TRUE(absl::IsOutOfRange(engine_->NewSnapshot()->GetSmall("new", &value).status()));
 }
 
+TEST_F(RocksReadersTest, APrefetchLoadsTheBlocksOfItsKeys) {
+  const std::vector<std::string_view> keys = {"a", "b", "c"};
+  const auto batch = engine_->NewBatch();
+  for (const std::string_view key : keys) batch->Put(key, std::string(20'000, 'v'));
+  ASSERT_TRUE(engine_->Write(*batch).ok() && engine_->Flush().ok());
+  engine_->NewSnapshot()->Prefetch(std::span(keys).first(2));
+  std::string value;
+  for (const std::string_view key : keys) {
+    EXPECT_EQ(engine_->NewMemorySnapshot()->Get(key, &value).ok(), key != "c") << key;
+  }
+}
+
 TEST_F(RocksReadersTest, AMemorySnapshotDoesNotIterate) {
   const auto snapshot = engine_->NewMemorySnapshot();
   EXPECT_TRUE(absl::IsOutOfRange(snapshot->NewIterator({}, {})->status()));

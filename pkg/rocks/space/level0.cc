@@ -1,9 +1,12 @@
 #include "pkg/rocks/space/level0.h"
 
+#include <rocksdb/convenience.h>
+
 #include <algorithm>
 #include <string>
 #include <utility>
 
+#include "pkg/base/check.h"
 #include "pkg/rocks/space/layout.h"
 
 namespace kdb::rocks {
@@ -22,6 +25,28 @@ Level0Policy::Shape ShapeOf(const Layout& layout) {
   }
   shape.next_bytes = layout.BytesOf(layout.base_level);
   return shape;
+}
+
+// Sorted writes, as in a restore, lie beyond all but the last table of the lower levels.
+bool HasSortedWrites(const Layout& layout, uint64_t table_bytes) {
+  const std::string first = std::ranges::min_element(layout.levels[0], {}, &Table::first)->first;
+  const std::string last = std::ranges::max_element(layout.levels[0], {}, &Table::last)->last;
+  uint64_t overlap = 0;
+  for (size_t level = layout.base_level; level <= layout.last_level(); ++level) {
+    overlap += SumOf(layout.Overlapping(level, first, last), &Table::bytes);
+  }
+  return layout.base_level < layout.last_level() && overlap <= 2 * table_bytes;
+}
+
+std::string CompressionOption(std::vector<rocksdb::CompressionType> types, bool sorted) {
+  if (sorted && types.size() > 1) types[1] = types.back();
+  std::string option;
+  for (const rocksdb::CompressionType type : types) {
+    std::string name;
+    KDB_CHECK(rocksdb::GetStringFromCompressionType(&name, type).ok());
+    option.append(option.empty() ? "" : ":").append(name);
+  }
+  return option;
 }
 
 uint64_t VersionOf(rocksdb::DB& db) {
@@ -54,6 +79,8 @@ Level0::Level0(rocksdb::DB& db, const rocksdb::Options& options, MeasureRoom roo
       may_compact_(!options.disable_auto_compactions),
       other_compactions_(static_cast<uint64_t>(options.max_background_compactions - 1) *
                          options.max_compaction_bytes),
+      table_bytes_(options.target_file_size_base),
+      compressions_(options.compression_per_level),
       policy_(options.level0_file_num_compaction_trigger) {
   Adjust();
 }
@@ -83,11 +110,14 @@ void Level0::Adjust() {
           (shape.bytes + shape.next_bytes > room.bytes / 2 ? kStepFiles : Level0Policy::kMostFiles);
   const uint64_t reads = reads_.load(std::memory_order_relaxed);
   const int trigger = policy_.Trigger(shape, room, reads - std::exchange(reads_counted_, reads));
-  if (trigger == trigger_ && automatic == automatic_) return;
+  const bool sorted = layout.levels[0].empty() ? sorted_ : HasSortedWrites(layout, table_bytes_);
+  if (trigger == trigger_ && automatic == automatic_ && sorted == sorted_) return;
+  sorted_ = sorted;
   trigger_ = trigger;
   automatic_ = automatic;
   // The options take effect even if the file that records them cannot be written.
   db_.SetOptions({{"level0_file_num_compaction_trigger", std::to_string(trigger)},
+                  {"compression_per_level", CompressionOption(compressions_, sorted)},
                   {"disable_auto_compactions", automatic ? "false" : "true"}})
       .PermitUncheckedError();
 }

@@ -8,6 +8,7 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
+#include <vector>
 
 #include "pkg/base/executor.h"
 #include "pkg/base/mutex.h"
@@ -69,11 +70,16 @@ class Level0 {
   const MeasureRoom room_;
   const bool may_compact_;
   const uint64_t other_compactions_;  // bytes of those that can run beside the largest
+  const uint64_t table_bytes_;
+  const std::vector<rocksdb::CompressionType> compressions_;  // of level 0, the base, and the rest
   std::atomic<uint64_t> reads_ = 0;
 
   Mutex mu_;  // held while RocksDB records its options, so that the last decision stays in force
   Level0Policy policy_ ABSL_GUARDED_BY(mu_);
   uint64_t reads_counted_ ABSL_GUARDED_BY(mu_) = 0;
+  // The base level has the compression of the lower ones while the writes are sorted. RocksDB then
+  // moves tables down without a rewrite.
+  bool sorted_ ABSL_GUARDED_BY(mu_) = false;
   // These change under mu_.
   std::atomic<int> trigger_ = 0;
   std::atomic<bool> automatic_ = false;

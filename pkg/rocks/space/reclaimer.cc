@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
 #include <vector>
 
 #include "pkg/base/status.h"
@@ -22,6 +23,15 @@ uint64_t PropertyOf(rocksdb::DB& db, const std::string& name) {
   uint64_t value = 0;
   db.GetIntProperty(name, &value);
   return value;
+}
+
+// Returns the tables' names by level.
+std::vector<std::vector<std::string>> NamesOf(const Layout& layout) {
+  std::vector<std::vector<std::string>> names;
+  for (const std::vector<Table>& level : layout.levels) {
+    std::ranges::transform(level, std::back_inserter(names.emplace_back()), &Table::name);
+  }
+  return names;
 }
 
 // Compactions move the values out of this fraction of the blob files, oldest first.
@@ -131,7 +141,10 @@ absl::StatusOr<bool> Reclaimer::Run(const Planner::Job& job, const Layout& layou
   rocksdb::CompactionOptions options;
   // RocksDB's own choice fails an assertion for a level above the base.
   const std::vector<rocksdb::CompressionType> types = parts_.db.GetOptions().compression_per_level;
-  options.compression = job.merge.level > layout.base_level ? types.back() : types.front();
+  // Any level can have tables in the densest compression, and those grow in another.
+  const bool may_grow =
+      job.merge.level <= layout.base_level && job.merge.room_needed() < parts_.room().bytes / 4;
+  options.compression = may_grow ? types.front() : types.back();
   options.output_file_size_limit = table_bytes_;
   parts_.cuts.Set(job.cuts);
   if (job.blob_files > 0) {
@@ -144,7 +157,8 @@ absl::StatusOr<bool> Reclaimer::Run(const Planner::Job& job, const Layout& layou
   compacting_ = false;
   if (job.blob_files > 0) CollectBlobs(parts_.db, 0);
   // An automatic compaction has taken or replaced an input since the plan was made.
-  if (status.IsAborted() || status.IsInvalidArgument()) return false;
+  if (status.IsAborted()) return false;
+  if (status.IsInvalidArgument() && NamesOf(Layout::Of(parts_.db)) != NamesOf(layout)) return false;
   if (status.IsShutdownInProgress()) return false;
   if (status.IsNoSpace() || status.IsCompactionTooLarge()) {
     planner_.NoteOverflow(job);

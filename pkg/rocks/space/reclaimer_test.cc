@@ -114,6 +114,24 @@ class ReclaimerTest : public ::testing::Test {
   std::optional<Reclaimer> reclaimer_;
 };
 
+TEST_F(ReclaimerTest, SortedWritesCanMoveDownWithoutARewrite) {
+  const std::string system(storage::SystemRecordKey());
+  const auto base_compresses_like_the_rest = [&] {
+    const auto types = db_->GetOptions().compression_per_level;
+    return types[1] == types[2];
+  };
+  Put(system, 10);
+  LoadMixed();
+  EXPECT_EQ(Layout::Of(*db_).levels.back().back().first, system);
+  Put(Key(1, /*partition=*/1), kSmall);
+  Put(system, 10);
+  Settle();
+  EXPECT_TRUE(base_compresses_like_the_rest());
+  Put(Key(1), kSmall);
+  Settle();
+  EXPECT_FALSE(base_compresses_like_the_rest());
+}
+
 TEST_F(ReclaimerTest, AFewTombstonesOfLargeValuesFreeTheirSpaceAfterTheGrace) {
   LoadMixed();
   EXPECT_EQ(Metric("dead_bytes"), 0);
@@ -221,7 +239,8 @@ TEST_F(ReclaimerTest, AReadThatPassesManyTombstonesHasThemDropped) {
   SettleAfterGrace();
   ASSERT_GT(Stored(), 0);
   const RangeDeletes none;
-  NewRocksSnapshot(*db_, none, *level0_, *reclaimer_)->NewIterator({}, {})->SeekToFirst();
+  ReadPool pool;
+  NewRocksSnapshot(*db_, none, *level0_, *reclaimer_, pool)->NewIterator({}, {})->SeekToFirst();
   Settle();
   EXPECT_EQ(Stored(), 0);
 }
