@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 #include <rocksdb/env.h>
+#include <rocksdb/table.h>
 
 #include <memory>
 #include <string>
@@ -89,6 +90,8 @@ TEST_F(SizeBookTest, EstimatesTheTablesOfAnEarlierRelease) {
     const auto env = rocksdb::NewCompositeEnv(std::make_shared<EnvAdapter>(fs_));
     rocksdb::Options options = RocksOptions({.block_cache_bytes = 1 << 20});
     options.env = env.get();
+    // Earlier releases wrote these blocks. An estimate can be off by one block.
+    options.table_factory->GetOptions<rocksdb::BlockBasedTableOptions>()->block_size = 4 << 10;
     rocksdb::DB* opened = nullptr;
     ASSERT_TRUE(rocksdb::DB::Open(options, "/db", &opened).ok());
     const std::unique_ptr<rocksdb::DB> db(opened);
