@@ -38,4 +38,14 @@ constexpr DiskRoom RoomOn(const FileSystem::Space& space, const DiskLimits& limi
   return room;
 }
 
+// A member that falls behind needs room for a snapshot beside its state, and dead bytes can make
+// the sender's state a third larger. So room is also short if only dead bytes would keep a snapshot
+// out.
+constexpr DiskRoom BesideSnapshot(DiskRoom room, uint64_t state_bytes, uint64_t dead_bytes) {
+  if (room.bytes < state_bytes / 3 * 4 && state_bytes <= room.bytes + 2 * dead_bytes) {
+    room.pressure = std::max(room.pressure, DiskRoom::Pressure::kShort);
+  }
+  return room;
+}
+
 }  // namespace kdb::rocks

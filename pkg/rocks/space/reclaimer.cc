@@ -77,7 +77,7 @@ bool Reclaimer::Step() {
 
 absl::StatusOr<bool> Reclaimer::Work() {
   const Clock::Duration start = parts_.clock.Monotonic();
-  const DiskRoom room = parts_.room();
+  const DiskRoom room = BesideSnapshot(parts_.room(), state_bytes_, dead_bytes_);
   const auto pressure = static_cast<size_t>(room.pressure);
   const bool automatic = parts_.level0.automatic();
   const uint64_t horizon = Horizon(room.pressure);
@@ -92,6 +92,8 @@ absl::StatusOr<bool> Reclaimer::Work() {
   }
   uint64_t dead = parts_.dead.Annotate(layout, horizon);
   for (const BlobFile& file : layout.blobs) dead += file.garbage;
+  state_bytes_ = layout.bytes();
+  dead_bytes_ = dead;
   const size_t queued = planner_.Queued(layout);
   parts_.metrics.SetSpace(dead, queued);
 
@@ -123,16 +125,17 @@ void Reclaimer::TakeRequests() {
 uint64_t Reclaimer::Horizon(DiskRoom::Pressure pressure) {
   using Names = rocksdb::DB::Properties;
   const Clock::Duration now = parts_.clock.Monotonic();
-  uint64_t horizon = parts_.db.GetLatestSequenceNumber();
-  if (sequences_.empty() || sequences_.back().second != horizon) {
-    sequences_.emplace_back(now, horizon);
+  const uint64_t latest = parts_.db.GetLatestSequenceNumber();
+  if (sequences_.empty() || sequences_.back().second != latest) {
+    sequences_.emplace_back(now, latest);
   }
-  for (; !sequences_.empty() && now - sequences_.front().first >= kGrace; sequences_.pop_front()) {
+  // A record that was dead while room was short gets no grace afterwards either.
+  const Clock::Duration grace = pressure == DiskRoom::Pressure::kNone ? kGrace : Clock::Duration(0);
+  for (; !sequences_.empty() && now - sequences_.front().first >= grace; sequences_.pop_front()) {
     past_grace_ = sequences_.front().second;
   }
-  if (pressure == DiskRoom::Pressure::kNone) horizon = past_grace_;
-  if (PropertyOf(parts_.db, Names::kNumSnapshots) == 0) return horizon;
-  return std::min(horizon, PropertyOf(parts_.db, Names::kOldestSnapshotSequence));
+  if (PropertyOf(parts_.db, Names::kNumSnapshots) == 0) return past_grace_;
+  return std::min(past_grace_, PropertyOf(parts_.db, Names::kOldestSnapshotSequence));
 }
 
 absl::StatusOr<bool> Reclaimer::Run(const Planner::Job& job, const Layout& layout) {

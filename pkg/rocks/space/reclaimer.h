@@ -77,6 +77,7 @@ class Reclaimer {
   Clock::Duration overflow_at_{0}, overflow_pause_ = std::chrono::seconds(10);
   std::deque<std::pair<Clock::Duration, uint64_t>> sequences_;  // of the last kGrace
   uint64_t past_grace_ = 0;
+  uint64_t state_bytes_ = 0, dead_bytes_ = 0;  // at the last step
 
   std::atomic<bool> queue_all_ = false;
   std::atomic<bool> compacting_ = false;

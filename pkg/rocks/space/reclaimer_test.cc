@@ -142,6 +142,28 @@ TEST_F(ReclaimerTest, AFewTombstonesOfLargeValuesFreeTheirSpaceAfterTheGrace) {
   EXPECT_LT(Stored(), 3.4e6);
 }
 
+TEST_F(ReclaimerTest, DeletionsOnAFullDiskGetNoGraceOnceThereIsRoom) {
+  LoadMixed();
+  LeaveFree(400'000);
+  for (int i = 0; i < 4000; i += 50) Delete(Key(i));
+  has_checkpoint_ = true;
+  Settle();
+  ASSERT_GT(Stored(), 5e6);
+  has_checkpoint_ = false;
+  LeaveFree(1 << 30);
+  Settle();
+  EXPECT_LT(Stored(), 3.4e6);
+}
+
+TEST(DiskRoomTest, RoomIsShortIfOnlyDeadBytesKeepASnapshotOut) {
+  using enum DiskRoom::Pressure;
+  EXPECT_EQ(BesideSnapshot({.bytes = 600}, 400, 90).pressure, kNone);
+  EXPECT_EQ(BesideSnapshot({.bytes = 480}, 520, 90).pressure, kShort);
+  EXPECT_EQ(BesideSnapshot({.bytes = 300}, 700, 90).pressure, kNone);  // the live bytes do not fit
+  EXPECT_EQ(BesideSnapshot({.pressure = kFull, .bytes = 50}, 950, 900).pressure, kFull);
+  EXPECT_EQ(BesideSnapshot({}, 400, 90).pressure, kNone);
+}
+
 TEST_F(ReclaimerTest, LittleDeadDataStaysUntilItIsQueued) {
   LoadMixed();
   const double before = Stored();
