@@ -109,7 +109,8 @@ std::optional<Planner::Job> Planner::Next(const Layout& layout, const Situation&
 std::optional<Planner::Job> Planner::Choose(const Layout& layout, const Situation& situation,
                                             uint64_t room) {
   std::optional<Job> job;
-  if (!situation.automatic) job = KeepShape(layout, room);
+  // These merges free little, so they leave half of the room to the writes that go on meanwhile.
+  if (!situation.automatic) job = KeepShape(layout, room / 2);
   if (job || situation.urgent_only) return job;
   job = Collect(layout, room);
   if (!job) job = TakeQueued(layout, room);

@@ -323,6 +323,16 @@ TEST(PlannerTest, Level0GoesFirstOnlyWhenItHasTooManyFiles) {
   EXPECT_EQ(planner.Next(layout, {.automatic = false}).value().merge.level, 1U);
 }
 
+TEST(PlannerTest, AMergeOfLevel0LeavesHalfOfTheRoomToWrites) {
+  Layout layout{.levels = {{}, {}}};
+  for (uint64_t n = 8; n > 0; --n) {
+    layout.levels[0].push_back({.name = std::to_string(n), .number = n, .bytes = 1000});
+  }
+  Planner planner({.table = 1000, .base_level = 8000});
+  const auto job = planner.Next(layout, {.room = {.bytes = 10'000}, .automatic = false});
+  EXPECT_EQ(job.value().merge.bytes(), 4000U);
+}
+
 TEST(PlannerTest, ManySmallBlobFilesAreMerged) {
   Layout layout{.levels = {{}, {{.level = 1, .bytes = 1 << 20, .oldest_blob = 1}}}};
   Planner planner({.table = 64 << 20, .base_level = 512 << 20});
