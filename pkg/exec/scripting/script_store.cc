@@ -31,6 +31,10 @@ std::string OrderKey(uint64_t order) {
   return key;
 }
 
+// Use reads into this buffer, because the allocator is slow for more than 32 KiB.
+thread_local std::string spare_record;
+constexpr size_t kMaxSpareRecordBytes = 128 << 10;
+
 }  // namespace
 
 std::string ParseDigest(std::string_view hex) {
@@ -44,6 +48,12 @@ std::string ParseDigest(std::string_view hex) {
     digest[i / 2] = static_cast<char>(static_cast<uint8_t>(digest[i / 2]) * 16 + digit);
   }
   return digest;
+}
+
+ScriptStore::~ScriptStore() {
+  const size_t bytes = used_.bytes.capacity();
+  if (bytes > spare_record.capacity() && bytes <= kMaxSpareRecordBytes)
+    spare_record.swap(used_.bytes);
 }
 
 absl::StatusOr<bool> ScriptStore::Read(const storage::Reader& state, std::string_view digest,
@@ -94,6 +104,7 @@ absl::StatusOr<bool> ScriptStore::Find(const storage::Reader& state, std::string
 }
 
 absl::StatusOr<bool> ScriptStore::Use(std::string_view digest, std::string_view* text) {
+  used_.bytes.swap(spare_record);
   KDB_ASSIGN_OR_RETURN(const bool found, Read(env_.reader, digest, &used_));
   if (!found) return false;
   KDB_RETURN_IF_ERROR(Refresh(digest, used_));

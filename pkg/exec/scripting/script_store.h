@@ -28,6 +28,7 @@ std::string ParseDigest(std::string_view hex);
 class ScriptStore {
  public:
   explicit ScriptStore(Environment& env) : env_(env) {}
+  ~ScriptStore();
 
   // Whether one of them would have written, which ends the try.
   bool needs_log() const { return needs_log_; }
