@@ -45,7 +45,7 @@ class Flusher {
   rocksdb::DB& db_;
   const std::shared_ptr<const FlushTracker> flushes_;
   const bool patient_;
-  std::atomic<uint64_t> resumed_after_ = 0;  // this many errors
+  std::atomic<uint64_t> resumed_after_ = 0;  // the error count at the last successful Resume
   std::atomic<bool> stuck_ = false;
 };
 

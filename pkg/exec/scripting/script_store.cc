@@ -31,7 +31,7 @@ std::string OrderKey(uint64_t order) {
   return key;
 }
 
-// Use reads into this buffer, because the allocator is slow for more than 32 KiB.
+// ScriptStore::Use reads into this buffer, because allocations above 32 KiB are slow.
 thread_local std::string spare_record;
 constexpr size_t kMaxSpareRecordBytes = 128 << 10;
 

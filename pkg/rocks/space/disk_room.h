@@ -42,7 +42,8 @@ constexpr DiskRoom RoomOn(const FileSystem::Space& space, const DiskLimits& limi
 // the sender's state a third larger. So room is also short if only dead bytes would keep a snapshot
 // out.
 constexpr DiskRoom BesideSnapshot(DiskRoom room, uint64_t state_bytes, uint64_t dead_bytes) {
-  if (room.bytes < state_bytes / 3 * 4 && state_bytes <= room.bytes + 2 * dead_bytes) {
+  if (dead_bytes > state_bytes / 10 && room.bytes < state_bytes / 3 * 4 &&
+      state_bytes <= room.bytes + 2 * dead_bytes) {
     room.pressure = std::max(room.pressure, DiskRoom::Pressure::kShort);
   }
   return room;

@@ -38,8 +38,8 @@ bool HasSortedWrites(const Layout& layout, uint64_t table_bytes) {
   return layout.base_level < layout.last_level() && overlap <= 2 * table_bytes;
 }
 
-std::string CompressionOption(std::vector<rocksdb::CompressionType> types, bool sorted) {
-  if (sorted && types.size() > 1) types[1] = types.back();
+std::string CompressionOption(std::vector<rocksdb::CompressionType> types, bool dense) {
+  if (dense && types.size() > 1) types[1] = types.back();
   std::string option;
   for (const rocksdb::CompressionType type : types) {
     std::string name;
@@ -110,14 +110,17 @@ void Level0::Adjust() {
           (shape.bytes + shape.next_bytes > room.bytes / 2 ? kStepFiles : Level0Policy::kMostFiles);
   const uint64_t reads = reads_.load(std::memory_order_relaxed);
   const int trigger = policy_.Trigger(shape, room, reads - std::exchange(reads_counted_, reads));
-  const bool sorted = layout.levels[0].empty() ? sorted_ : HasSortedWrites(layout, table_bytes_);
-  if (trigger == trigger_ && automatic == automatic_ && sorted == sorted_) return;
-  sorted_ = sorted;
+  // The base level gets the final compression while its tables lack the room to grow, and while
+  // they can move down unchanged.
+  const bool dense = most > room.bytes / 4 ||
+                     (layout.levels[0].empty() ? dense_ : HasSortedWrites(layout, table_bytes_));
+  if (trigger == trigger_ && automatic == automatic_ && dense == dense_) return;
+  dense_ = dense;
   trigger_ = trigger;
   automatic_ = automatic;
   // The options take effect even if the file that records them cannot be written.
   db_.SetOptions({{"level0_file_num_compaction_trigger", std::to_string(trigger)},
-                  {"compression_per_level", CompressionOption(compressions_, sorted)},
+                  {"compression_per_level", CompressionOption(compressions_, dense)},
                   {"disable_auto_compactions", automatic ? "false" : "true"}})
       .PermitUncheckedError();
 }

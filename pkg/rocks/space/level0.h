@@ -77,9 +77,7 @@ class Level0 {
   Mutex mu_;  // held while RocksDB records its options, so that the last decision stays in force
   Level0Policy policy_ ABSL_GUARDED_BY(mu_);
   uint64_t reads_counted_ ABSL_GUARDED_BY(mu_) = 0;
-  // The base level has the compression of the lower ones while the writes are sorted. RocksDB then
-  // moves tables down without a rewrite.
-  bool sorted_ ABSL_GUARDED_BY(mu_) = false;
+  bool dense_ ABSL_GUARDED_BY(mu_) = false;  // the base level has the final compression
   // These change under mu_.
   std::atomic<int> trigger_ = 0;
   std::atomic<bool> automatic_ = false;

@@ -27,6 +27,10 @@ std::vector<const Table*> AllTables(const Layout& layout) {
   return tables;
 }
 
+bool HasTooManyFiles(const Layout& layout) {
+  return std::ssize(layout.levels[0]) >= Level0Policy::kMostFiles;
+}
+
 bool HasTooMuchDead(const Layout& layout, DiskRoom::Pressure pressure) {
   if (pressure == DiskRoom::Pressure::kFull) return true;
   uint64_t dead = 0;
@@ -109,8 +113,11 @@ std::optional<Planner::Job> Planner::Next(const Layout& layout, const Situation&
 std::optional<Planner::Job> Planner::Choose(const Layout& layout, const Situation& situation,
                                             uint64_t room) {
   std::optional<Job> job;
-  // These merges free little, so they leave half of the room to the writes that go on meanwhile.
-  if (!situation.automatic) job = KeepShape(layout, room / 2);
+  if (!situation.automatic) {
+    // These merges free little, so they leave half of the room to the writes that go on meanwhile.
+    job = KeepShape(layout, room / 2);
+    if (!job && HasTooManyFiles(layout)) job = KeepShape(layout, room);
+  }
   if (job || situation.urgent_only) return job;
   job = Collect(layout, room);
   if (!job) job = TakeQueued(layout, room);
@@ -132,7 +139,7 @@ std::optional<Planner::Job> Planner::Choose(const Layout& layout, const Situatio
 // Lower levels go first: that keeps the merges of the upper ones small. But each file of level 0
 // costs memory, so their number has a limit.
 std::optional<Planner::Job> Planner::KeepShape(const Layout& layout, uint64_t room) const {
-  if (std::ssize(layout.levels[0]) >= Level0Policy::kMostFiles) {
+  if (HasTooManyFiles(layout)) {
     if (auto job = Fit(layout, layout.MergeDown(layout.levels[0].front()), room)) return job;
   }
   for (size_t level = layout.last_level() - 1; level >= layout.base_level; --level) {

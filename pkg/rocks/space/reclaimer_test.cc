@@ -130,6 +130,9 @@ TEST_F(ReclaimerTest, SortedWritesCanMoveDownWithoutARewrite) {
   Put(Key(1), kSmall);
   Settle();
   EXPECT_FALSE(base_compresses_like_the_rest());
+  LeaveFree(4000);
+  level0_->Adjust();
+  EXPECT_TRUE(base_compresses_like_the_rest());
 }
 
 TEST_F(ReclaimerTest, AFewTombstonesOfLargeValuesFreeTheirSpaceAfterTheGrace) {
@@ -158,6 +161,7 @@ TEST_F(ReclaimerTest, DeletionsOnAFullDiskGetNoGraceOnceThereIsRoom) {
 TEST(DiskRoomTest, RoomIsShortIfOnlyDeadBytesKeepASnapshotOut) {
   using enum DiskRoom::Pressure;
   EXPECT_EQ(BesideSnapshot({.bytes = 600}, 400, 90).pressure, kNone);
+  EXPECT_EQ(BesideSnapshot({.bytes = 550}, 450, 0).pressure, kNone);
   EXPECT_EQ(BesideSnapshot({.bytes = 480}, 520, 90).pressure, kShort);
   EXPECT_EQ(BesideSnapshot({.bytes = 300}, 700, 90).pressure, kNone);  // the live bytes do not fit
   EXPECT_EQ(BesideSnapshot({.pressure = kFull, .bytes = 50}, 950, 900).pressure, kFull);
@@ -323,14 +327,19 @@ TEST(PlannerTest, Level0GoesFirstOnlyWhenItHasTooManyFiles) {
   EXPECT_EQ(planner.Next(layout, {.automatic = false}).value().merge.level, 1U);
 }
 
-TEST(PlannerTest, AMergeOfLevel0LeavesHalfOfTheRoomToWrites) {
-  Layout layout{.levels = {{}, {}}};
-  for (uint64_t n = 8; n > 0; --n) {
-    layout.levels[0].push_back({.name = std::to_string(n), .number = n, .bytes = 1000});
-  }
-  Planner planner({.table = 1000, .base_level = 8000});
-  const auto job = planner.Next(layout, {.room = {.bytes = 10'000}, .automatic = false});
-  EXPECT_EQ(job.value().merge.bytes(), 4000U);
+TEST(PlannerTest, AMergeLeavesHalfOfTheRoomUnlessLevel0HasTooManyFiles) {
+  const auto merged_bytes = [](uint64_t files, uint64_t room) {
+    Layout layout{.levels = {{}, {}}};
+    for (uint64_t n = files; n > 0; --n) {
+      layout.levels[0].push_back({.name = std::to_string(n), .number = n, .bytes = 1000});
+    }
+    Planner planner({.table = 1000, .base_level = 8000});
+    const auto job = planner.Next(layout, {.room = {.bytes = room}, .automatic = false});
+    return job ? job->merge.bytes() : 0;
+  };
+  EXPECT_EQ(merged_bytes(8, 10'000), 4000U);
+  EXPECT_EQ(merged_bytes(8, 1500), 0U);
+  EXPECT_EQ(merged_bytes(Level0Policy::kMostFiles, 1500), 1000U);
 }
 
 TEST(PlannerTest, ManySmallBlobFilesAreMerged) {
