@@ -141,10 +141,11 @@ void Checkpoints::Clear() {
 
 std::optional<Clock::Duration> Checkpoints::Expire() {
   const Clock::Duration now = clock_.Monotonic();
-  // A copy keeps deleted data on the disk, so a nearly full disk drops an unused copy sooner.
+  // A copy keeps deleted data on the disk, so a fuller disk drops an unused copy sooner.
   const absl::StatusOr<FileSystem::Space> space = fs_.DiskSpace(options_.dir);
-  const bool nearly_full = space.ok() && space->available_bytes < space->total_bytes / 10;
-  const Clock::Duration keep = Clock::Duration(options_.keep) / (nearly_full ? 4 : 1);
+  Clock::Duration keep = options_.keep;
+  if (space.ok() && space->available_bytes < space->total_bytes / 10) keep /= 4;
+  if (space.ok() && space->available_bytes < space->total_bytes / 20) keep /= 4;
   std::optional<Clock::Duration> next;
   for (auto it = copies_.begin(); it != copies_.end();) {
     const Clock::Duration left = it->second.used + keep - now;

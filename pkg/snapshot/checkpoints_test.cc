@@ -101,8 +101,12 @@ TEST_F(CheckpointsTest, ACopyStaysWhileItIsUsed) {
 
 TEST_F(CheckpointsTest, AnUnusedCopyGoesSoonerFromAFullDisk) {
   ASSERT_TRUE(copies_->Acquire(1).ok());
-  fs_.SetCapacity(24);
+  const FileSystem::Space space = *fs_.DiskSpace("/c");
+  const uint64_t used = space.total_bytes - space.available_bytes;
+  fs_.SetCapacity(used + 1);
   EXPECT_EQ(copies_->Expire(), std::chrono::seconds(15));
+  fs_.SetCapacity(used);
+  EXPECT_EQ(copies_->Expire(), std::chrono::milliseconds(3750));
 }
 
 TEST_F(CheckpointsTest, ADamagedCopyIsNotGivenOutAgain) {

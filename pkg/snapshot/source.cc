@@ -155,7 +155,9 @@ void Source::TellDamage(const absl::Status& status) {
 
 void Source::ExpireLater(Clock::Duration delay) {
   if (std::exchange(expires_, true)) return;
-  executor_.PostAfter(delay, [this] {
+  // The disk may fill up meanwhile, which shortens the life of a copy.
+  constexpr Clock::Duration kLongestDelay = std::chrono::seconds(5);
+  executor_.PostAfter(std::min(delay, kLongestDelay), [this] {
     expires_ = false;
     if (std::optional<Clock::Duration> next = copies_->Expire()) ExpireLater(*next);
   });

@@ -164,7 +164,7 @@ TEST_F(SourceTest, ACopyGoesAMinuteAfterItsLastUse) {
   Answers();
   After(std::chrono::seconds(40));
   EXPECT_THAT(*fs_.List("/copies"), SizeIs(1));
-  EXPECT_EQ(executor_.next_timer(), std::chrono::seconds(20));
+  EXPECT_EQ(executor_.next_timer(), std::chrono::seconds(5));  // to look at the disk again
   After(std::chrono::seconds(20));
   EXPECT_THAT(*fs_.List("/copies"), IsEmpty());
   EXPECT_EQ(executor_.timers(), 0u);
