@@ -70,15 +70,20 @@ TEST(SimulationDeterminismTest, SameTraceWithDrawnCommandsAndLulls) {
   EXPECT_EQ(report.trace_hash, TraceOf(scenario));
 }
 
+// All times that a run draws may fall into moves or elections. The next seed then runs too.
 TEST(SimulationDeterminismTest, SameTraceWithBackups) {
-  const Scenario scenario = *Scenario::FromSeed(4).With(
-      "backups=1 moves=1 shards=2 upgrades=0 faults=transfer log-hold=1073741824 time=4s "
-      "calls=500");
-  const Report report = sim::Run(scenario, false);
-  EXPECT_EQ(report.problems, std::vector<std::string>());
-  EXPECT_GT(report.restored_backups, 1u);
-  EXPECT_GT(report.restored_times, 0u);
-  EXPECT_EQ(report.trace_hash, TraceOf(scenario));
+  uint64_t restored_times = 0;
+  for (uint64_t seed = 4; seed < 10 && restored_times == 0; ++seed) {
+    const Scenario scenario = *Scenario::FromSeed(seed).With(
+        "backups=1 moves=1 shards=2 upgrades=0 faults=transfer log-hold=1073741824 time=4s "
+        "calls=500");
+    const Report report = sim::Run(scenario, false);
+    EXPECT_EQ(report.problems, std::vector<std::string>()) << seed;
+    EXPECT_GT(report.restored_backups, 1u) << seed;
+    EXPECT_EQ(report.trace_hash, TraceOf(scenario)) << seed;
+    restored_times = report.restored_times;
+  }
+  EXPECT_GT(restored_times, 0u);
 }
 
 TEST(SimulationSizeTest, ReplicasAndRestoresAgreeOnTinyHashRanges) {
