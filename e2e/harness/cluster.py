@@ -362,7 +362,7 @@ class Cluster:
 
     def make_leader(self, name):
         """Of group 1, by a transfer."""
-        member = next(m for m in self.members() if m["name"] == name)
+        member = wait_for(f"the status of {name}", lambda: next((m for m in self.members() if m["name"] == name), None), 30)
         self.ctl_until_done("transfer-leader", "1", str(member["id"]))
         wait_for(f"{name} to lead", lambda: self.leader()["name"] == name, 10)
 
