@@ -7,6 +7,16 @@
 #include "pkg/snapshot/engine_copy.h"
 
 namespace kdb::member {
+namespace {
+
+// A copy keeps deleted data on the disk, so a fuller disk drops an unused copy sooner. A running
+// backup uses its copies every second.
+std::chrono::seconds KeepOfCopies(raftnode::DiskLevel level) {
+  if (level == raftnode::DiskLevel::kRoom) return snapshot::Source::kUsualKeep;
+  return std::chrono::seconds(level == raftnode::DiskLevel::kWarn ? 15 : 4);
+}
+
+}  // namespace
 
 absl::Status InstallSnapshot(FileSystem& fs, const datadir::Paths& paths, const wal::Options& wal,
                              obs::Registry& metrics, const obs::Logger& logger) {
@@ -71,6 +81,7 @@ void SnapshotStreams::Open(const GroupView& group) {
   auto make = [this](const std::string& dir) { return snapshot::CopyEngine(env_.engine, dir); };
   source_ = std::make_unique<snapshot::Source>(env_.fs, env_.clock, env_.executor, ForSource(),
                                                make, Random(env_.seed), env_.metrics);
+  if (disk_ != raftnode::DiskLevel::kRoom) source_->SetKeep(KeepOfCopies(disk_));
   auto check = [this, &group](const raftpb::Hello& hello) -> absl::Status {
     KDB_RETURN_IF_ERROR(CheckHello(hello, self_));
     return group.CheckMember(hello.from_id(), hello.from_uuid());
@@ -99,8 +110,10 @@ void SnapshotStreams::OnSnapshotNeeded(std::optional<raft::Index> index) {
 
 void SnapshotStreams::OnDisk(raftnode::DiskLevel level) {
   MutexLock lock(mu_);
-  const bool fuller = level > std::exchange(disk_, level);
-  if (fuller && level >= raftnode::DiskLevel::kFull && source_ != nullptr) source_->DropCopies();
+  const raftnode::DiskLevel before = std::exchange(disk_, level);
+  if (level == before || source_ == nullptr) return;
+  if (level > before && level >= raftnode::DiskLevel::kFull) source_->DropCopies();
+  source_->SetKeep(KeepOfCopies(level));
 }
 
 // From the leader: nobody else keeps the log behind a snapshot for this member.

@@ -139,13 +139,8 @@ void Checkpoints::Clear() {
   copies_.clear();
 }
 
-std::optional<Clock::Duration> Checkpoints::Expire() {
+std::optional<Clock::Duration> Checkpoints::Expire(Clock::Duration keep) {
   const Clock::Duration now = clock_.Monotonic();
-  // A copy keeps deleted data on the disk, so a fuller disk drops an unused copy sooner.
-  const absl::StatusOr<FileSystem::Space> space = fs_.DiskSpace(options_.dir);
-  Clock::Duration keep = options_.keep;
-  if (space.ok() && space->available_bytes < space->total_bytes / 10) keep /= 4;
-  if (space.ok() && space->available_bytes < space->total_bytes / 20) keep /= 4;
   std::optional<Clock::Duration> next;
   for (auto it = copies_.begin(); it != copies_.end();) {
     const Clock::Duration left = it->second.used + keep - now;

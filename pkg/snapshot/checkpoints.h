@@ -24,8 +24,7 @@ struct CheckpointOptions {
   std::string dir;         // its content belongs to this class
   std::string cluster_id;  // named in manifests
   uint64_t gid = 0;
-  std::chrono::seconds keep{60};  // since the last call that used a copy
-  std::string sender = {};        // this member's uuid
+  std::string sender = {};  // this member's uuid
   // Returns the checksums of the copy in a directory. Null: manifests have none.
   std::function<absl::StatusOr<storage::FileChecksums>(const std::string& dir)> checksums = {};
 };
@@ -59,9 +58,9 @@ class Checkpoints {
   absl::StatusOr<bool> Examine(const std::string& id, const Verify& verify);
   // Removes all copies.
   void Clear();
-  // Removes the copies that nobody used for so long. To be called again after the time that it
-  // returns; nullopt: there are none.
-  std::optional<Clock::Duration> Expire();
+  // Removes the copies that were last used `keep` ago or earlier. Returns the time until the next
+  // copy expires, or nullopt if none is left.
+  std::optional<Clock::Duration> Expire(Clock::Duration keep);
 
  private:
   struct Copy {

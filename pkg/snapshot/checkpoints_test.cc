@@ -89,24 +89,14 @@ TEST_F(CheckpointsTest, ACopyStaysWhileItIsUsed) {
   std::string id = copies_->Acquire(1)->id();
   for (int i = 0; i < 5; ++i) {
     clock_.now += std::chrono::seconds(59);
-    EXPECT_EQ(copies_->Expire(), std::chrono::seconds(1));
+    EXPECT_EQ(copies_->Expire(std::chrono::minutes(1)), std::chrono::seconds(1));
     ASSERT_TRUE(copies_->Read(id, 0, 0, 1).ok());
   }
-  EXPECT_EQ(copies_->Expire(), std::chrono::seconds(60));
+  EXPECT_EQ(copies_->Expire(std::chrono::minutes(1)), std::chrono::seconds(60));
   clock_.now += std::chrono::seconds(60);
-  EXPECT_EQ(copies_->Expire(), std::nullopt);
+  EXPECT_EQ(copies_->Expire(std::chrono::minutes(1)), std::nullopt);
   EXPECT_TRUE(absl::IsNotFound(copies_->Read(id, 0, 0, 1).status()));
   EXPECT_EQ(CopiesOnDisk(), 0u);
-}
-
-TEST_F(CheckpointsTest, AnUnusedCopyGoesSoonerFromAFullDisk) {
-  ASSERT_TRUE(copies_->Acquire(1).ok());
-  const FileSystem::Space space = *fs_.DiskSpace("/c");
-  const uint64_t used = space.total_bytes - space.available_bytes;
-  fs_.SetCapacity(used + 1);
-  EXPECT_EQ(copies_->Expire(), std::chrono::seconds(15));
-  fs_.SetCapacity(used);
-  EXPECT_EQ(copies_->Expire(), std::chrono::milliseconds(3750));
 }
 
 TEST_F(CheckpointsTest, ADamagedCopyIsNotGivenOutAgain) {
@@ -150,7 +140,7 @@ TEST_F(CheckpointsTest, ACopyStaysWhileItIsExamined) {
   };
   for (bool whole : {false, false, true}) {
     clock_.now += std::chrono::seconds(59);
-    copies_->Expire();
+    copies_->Expire(std::chrono::minutes(1));
     EXPECT_EQ(*copies_->Examine(id, verify), whole);
   }
   EXPECT_EQ(CopiesOnDisk(), 1u);

@@ -57,6 +57,13 @@ void Source::DropCopies() {
   });
 }
 
+void Source::SetKeep(Clock::Duration keep) {
+  executor_.Post([this, keep] {
+    keep_ = keep;
+    Expire();
+  });
+}
+
 void Source::Run() {
   const Clock::Duration now = clock_.Monotonic();
   if (now < next_) return executor_.PostAfter(next_ - now, [this] { Run(); });
@@ -81,7 +88,7 @@ void Source::Run() {
 
 absl::StatusOr<raftpb::SnapshotReply> Source::Reply(const raftpb::SnapshotRequest& request) {
   KDB_RETURN_IF_ERROR(OpenCopies());
-  ExpireLater(Clock::Duration(options_.checkpoints.keep) / 4);  // the keep of a full disk
+  ExpireLater(keep_);
   if (request.has_open()) return Open(request.open());
   if (request.has_part()) return ReadPart(request.part());
   return absl::InvalidArgumentError("a request of unknown kind");
@@ -153,13 +160,19 @@ void Source::TellDamage(const absl::Status& status) {
   if (absl::IsDataLoss(status)) options_.on_fatal(status);
 }
 
+void Source::Expire() {
+  if (copies_ == nullptr) return;
+  if (const std::optional<Clock::Duration> next = copies_->Expire(keep_)) ExpireLater(*next);
+}
+
 void Source::ExpireLater(Clock::Duration delay) {
-  if (std::exchange(expires_, true)) return;
-  // The disk may fill up meanwhile, which shortens the life of a copy.
-  constexpr Clock::Duration kLongestDelay = std::chrono::seconds(5);
-  executor_.PostAfter(std::min(delay, kLongestDelay), [this] {
-    expires_ = false;
-    if (std::optional<Clock::Duration> next = copies_->Expire()) ExpireLater(*next);
+  const Clock::Duration at = clock_.Monotonic() + delay;
+  if (expire_at_ && *expire_at_ <= at) return;
+  expire_at_ = at;
+  executor_.PostAfter(delay, [this, at] {
+    if (expire_at_ != at) return;  // an earlier timer has replaced this one
+    expire_at_.reset();
+    Expire();
   });
 }
 

@@ -2,10 +2,12 @@
 // fetch, one after the other, and no faster than allowed.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
@@ -28,6 +30,7 @@ struct SourceOptions {
 class Source {
  public:
   static constexpr uint32_t kMaxPartBytes = 4 << 20;
+  static constexpr std::chrono::seconds kUsualKeep{60};
   using Answer = absl::AnyInvocable<void(const absl::StatusOr<raftpb::SnapshotReply>&)>;
 
   // Works on `executor`, which may block. References outlive the object. Removes copies of a former
@@ -42,6 +45,8 @@ class Source {
   void Ask(raftpb::SnapshotRequest request, Answer answer);
   // The disk needs their room. Who fetches one begins anew.
   void DropCopies();
+  // Sets how long a copy stays after its last use. This also applies to the existing copies.
+  void SetKeep(Clock::Duration keep);
 
  private:
   struct Question {
@@ -60,6 +65,7 @@ class Source {
   absl::StatusOr<bool> ExamineNext(const std::string& id);
   void ExamineLater(const std::string& id, Clock::Duration delay);
   void TellDamage(const absl::Status& status);
+  void Expire();
   void ExpireLater(Clock::Duration delay);
 
   FileSystem& fs_;
@@ -73,8 +79,9 @@ class Source {
   // The executor's.
   std::unique_ptr<Checkpoints> copies_;
   Clock::Duration next_{0};  // not before then is anybody answered
-  bool expires_ = false;
-  bool examines_ = false;  // a copy, in tasks of its own
+  Clock::Duration keep_ = kUsualKeep;
+  std::optional<Clock::Duration> expire_at_;  // the time of the timer that counts
+  bool examines_ = false;                     // a copy, in tasks of its own
 
   Mutex mu_;
   std::deque<Question> questions_ ABSL_GUARDED_BY(mu_);

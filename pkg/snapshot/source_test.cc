@@ -164,9 +164,24 @@ TEST_F(SourceTest, ACopyGoesAMinuteAfterItsLastUse) {
   Answers();
   After(std::chrono::seconds(40));
   EXPECT_THAT(*fs_.List("/copies"), SizeIs(1));
-  EXPECT_EQ(executor_.next_timer(), std::chrono::seconds(5));  // to look at the disk again
+  EXPECT_EQ(executor_.next_timer(), std::chrono::seconds(20));
   After(std::chrono::seconds(20));
   EXPECT_THAT(*fs_.List("/copies"), IsEmpty());
+  EXPECT_EQ(executor_.timers(), 0u);
+}
+
+TEST_F(SourceTest, AShorterKeepAppliesToAnExistingCopy) {
+  Open(0);
+  AskOpen();
+  Answers();
+  clock_.now += std::chrono::seconds(10);
+  source_->SetKeep(std::chrono::seconds(15));
+  executor_.RunReady();
+  EXPECT_THAT(*fs_.List("/copies"), SizeIs(1));
+  EXPECT_EQ(executor_.next_timer(), std::chrono::seconds(5));
+  After(std::chrono::seconds(5));
+  EXPECT_THAT(*fs_.List("/copies"), IsEmpty());
+  After(std::chrono::seconds(45));
   EXPECT_EQ(executor_.timers(), 0u);
 }
 

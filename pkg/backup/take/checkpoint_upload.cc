@@ -14,7 +14,8 @@ namespace kdb::backup {
 namespace {
 
 constexpr uint64_t kPartBytes = 1 << 20;
-constexpr std::chrono::seconds kKeepAliveEvery{10};
+// A member with a full disk drops an unused checkpoint after 4 s.
+constexpr std::chrono::seconds kKeepAliveEvery{1};
 // A follower learns of the newest commit with the next heartbeat.
 constexpr int kOpenTries = 3;
 constexpr std::chrono::milliseconds kOpenPause{150};
