@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "pkg/rocks/without_counters.h"
+
 namespace kdb::rocks {
 namespace {
 
@@ -33,6 +35,7 @@ class PatientEnv final : public rocksdb::EnvWrapper {
 
   static void Run(void* arg) {
     const std::unique_ptr<Job> job(static_cast<Job*>(arg));
+    const WithoutCounters uncounted;
     job->patience->RunJob([&job] { job->run(job->arg); }, job->pool == Priority::HIGH);
   }
   static void Cancel(void* arg) {

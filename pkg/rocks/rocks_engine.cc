@@ -30,6 +30,7 @@
 #include "pkg/rocks/space/level0.h"
 #include "pkg/rocks/space/reclaimer.h"
 #include "pkg/rocks/table_sizes.h"
+#include "pkg/rocks/without_counters.h"
 #include "pkg/storage/failed_iterator.h"
 
 namespace kdb::rocks {
@@ -128,6 +129,7 @@ class RocksEngine final : public storage::Engine {
     level0_->BeforeWrite();
     if (level0_->crowded()) AwaitCompaction();
     if (changes.range_deletes() > 0) range_deletes_->BeginWrite();
+    const WithoutCounters uncounted;
     rocksdb::Status status = metrics_->Write(*db_, write_options_, changes.batch());
     if (status.IsNoSpace() && ResumeWhenThereIsRoom()) {
       status = db_->Write(write_options_, &changes.batch());

@@ -32,7 +32,9 @@ constexpr uint64_t kTablesPerCompaction = 25;  // as in RocksDB
 // Blobs get this part of the block cache's memory, as a cache of their own. In a shared cache, each
 // value of several megabytes would evict all indexes and filters of a shard.
 constexpr uint64_t kBlobCacheDivisor = 8;
-constexpr int kIndexRestartInterval = 16;  // keys; RocksDB's 1 shares no prefixes
+// In keys. RocksDB's 1 shares no prefixes. With 16, a look-up decodes most of a small index, and
+// does so for each file of level 0.
+constexpr int kIndexRestartInterval = 4;
 constexpr int kBloomBitsPerKey = 10;
 constexpr double kMemtableFilterRatio = 0.02;  // of the memtable
 constexpr rlim_t kMostOpenFiles = 16'000, kFewestOpenFiles = 100;
