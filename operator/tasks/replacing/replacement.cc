@@ -44,7 +44,8 @@ std::string OtherWayOn(const Replacement& replacement) {
                      resources::ClaimName(server.pod));
 }
 
-// docs/scaling.md has the rule: twice the data, and the log. Small volumes keep less log.
+// A volume holds a snapshot beside the state, and the log. `data_bytes` includes dead bytes. Small
+// volumes keep less log.
 bool HasRoom(uint64_t volume_bytes, uint64_t data_bytes) {
   constexpr uint64_t kLogBytes = uint64_t{4} << 30;
   return 2 * data_bytes + std::min(kLogBytes, volume_bytes / 4) <= volume_bytes;
