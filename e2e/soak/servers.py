@@ -16,7 +16,7 @@ SLOTS = {1: range(512), 2: range(512, 1024)}  # by group, at the start
 LOG_HOLD_MIB = 8
 _KV_FLAGS = ["--flush-log=1MiB", "--segment-size=1MiB", "--log-keep=1MiB", f"--log-hold={LOG_HOLD_MIB}MiB", "--hash-check=10s", PATIENT_SYNCS]
 _FAILED_WRITES = ("Compaction error: IO error", "No space left on device", "all writes are refused")
-_STARTS = 3
+_CRASHES, _STARTS = 3, 5
 
 
 def _pid_of(server: Server) -> int:
@@ -37,7 +37,7 @@ class SmallVolumes(Deployment):
         self.kv: list[Server] = []
         self.failed_writes: set[str] = set()
         self._volume_mib = volume_mib
-        self._spent_by_killed: collections.Counter[str] = collections.Counter()
+        self._spent_by_ended: collections.Counter[str] = collections.Counter()
 
     def __exit__(self, *details: Any) -> None:
         super().__exit__(*details)
@@ -66,11 +66,20 @@ class SmallVolumes(Deployment):
         self._kill(victim)
         return victim
 
+    def crash_repeatedly(self, gid: int) -> None:
+        for _ in range(_CRASHES):
+            self._kill(self.groups[gid][-1])
+            deployment.start([self.groups[gid][-1]])
+            deployment.await_replicas(self.groups[gid])
+
     def start_cpu_s(self, gid: int) -> float:
-        """Restarts the group's victim a few times. The cheapest start counts, because the log to replay differs by chance."""
+        """Restarts the group's victim a few times. The cheapest start counts, because a compaction may begin during any of them.
+
+        The stops are clean. After a kill, chance decides how much log is replayed, which changes the cost threefold."""
         victim, costs = self.groups[gid][-1], []
         for _ in range(_STARTS):
-            self._kill(victim)
+            self._note_end(victim)
+            deployment.stop([victim])
             deployment.start([victim])
             costs.append(procfs.exact_cpu_seconds(_pid_of(victim)))
             deployment.await_replicas(self.groups[gid])
@@ -78,7 +87,7 @@ class SmallVolumes(Deployment):
 
     def spent(self) -> collections.Counter[str]:
         """Returns the CPU time and the written bytes of all kv servers since the run began."""
-        return sum((collections.Counter(_spent_by(server)) for server in self.kv), self._spent_by_killed)
+        return sum((collections.Counter(_spent_by(server)) for server in self.kv), self._spent_by_ended)
 
     def usage(self, archiver_pid: int) -> dict[str, float]:
         victims = [servers[-1] for servers in self.groups.values()]
@@ -98,7 +107,10 @@ class SmallVolumes(Deployment):
             if server.metric("kdb_rocksdb_reclaim_errors_total"):
                 self.failed_writes.add(f"{server.name} failed to reclaim space")
 
-    def _kill(self, server: Server) -> None:
+    def _note_end(self, server: Server) -> None:
         self.note_failed_writes([server])
-        self._spent_by_killed.update(_spent_by(server))
+        self._spent_by_ended.update(_spent_by(server))
+
+    def _kill(self, server: Server) -> None:
+        self._note_end(server)
         deployment.kill([server])

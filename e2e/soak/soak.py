@@ -81,6 +81,7 @@ class Soak:
         began, before = time.monotonic(), self._totals()
         gid, other = (1, 2) if number % 2 else (2, 1)
         self.events.lose_leader(gid)
+        self.cluster.crash_repeatedly(gid)
         start_cpu_s = self.cluster.start_cpu_s(gid)
         self.events.migrate_cache(to=other)
         if number % 3 == 0:
