@@ -213,7 +213,7 @@ TEST_F(SourceTest, OthersFetchWhileACopyIsExamined) {
   AskOpen();
   Answers();
   files_ = 3;
-  on_read_ = [this] { answers_.push_back("a file is read"); };
+  on_read_ = [this] { answers_.emplace_back("a file is read"); };
   AskOpen(1, id_);
   AskPart(0, 1000);
   EXPECT_THAT(Answers(), ElementsAre("a file is read", StartsWith("UNAVAILABLE"), "0+1000",
