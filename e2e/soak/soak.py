@@ -12,7 +12,7 @@ import time
 
 from e2e.harness import Skip, Test, deployment, namespaces, run
 from e2e.harness.backups import Archive, EmptyServers, Tool
-from e2e.harness.cluster import Failure
+from e2e.harness.cluster import Failure, wait_for
 from e2e.harness.limits import KIB, MIB
 from e2e.harness.pod import POD
 from e2e.harness.redis_client import Client
@@ -51,6 +51,8 @@ class Soak:
             self._verify(self.cluster.client())
             if not all(servers[0].metric("kdb_hash_checks_total") for servers in self.cluster.groups.values()):
                 self.events.problems.append("a group finished no hash check")
+            # A member above disk-warn gives no hash, and the last cycle may have filled its disk.
+            wait_for("room on all disks", lambda: not any(server.metric("kdb_disk_level") for server in self.cluster.kv), 60, step=0.5)
             self.cluster.ctl("compare")
             self.archive.catch_up()
         with EmptyServers(self.test, "restored", (1,)) as target:
