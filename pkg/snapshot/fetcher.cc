@@ -93,7 +93,7 @@ void Fetcher::CheckIndex() {
 void Fetcher::Begin() {
   if (!wanted_ || attempt_ != nullptr) return;
   absl::StatusOr<Receiver::Requests> requests = receiver_.Open(*wanted_);
-  if (!requests.ok()) return GiveUp(requests.status());
+  if (!requests.ok()) return GiveUpOnOwnError(requests.status());
   if (receiver_.whole()) return Verify();
   attempt_ = std::make_unique<Attempt>(*this, ++attempts_);
   if (!attempt_->Open()) return GiveUp(absl::UnavailableError("no leader is known"));
@@ -111,7 +111,7 @@ void Fetcher::OnReply(uint64_t attempt, const raftpb::SnapshotReply& reply) {
   const absl::Status taken = Take(reply);
   heard_ = clock_.Monotonic();  // the time of this member's disk is not the sender's silence
   if (absl::IsDataLoss(taken) && receiver_.damaged()) return GiveUpDamaged(taken);
-  if (!taken.ok()) return GiveUp(taken);
+  if (!taken.ok()) return GiveUpOnOwnError(taken);
   if (receiver_.whole()) Verify();
 }
 
@@ -149,15 +149,29 @@ void Fetcher::VerifyNext() {
     if (!IsPresent(attempt)) return;
     const absl::Status verified = receiver_.VerifyOrCommit();
     if (absl::IsDataLoss(verified) && receiver_.damaged()) return GiveUpDamaged(verified);
-    if (!verified.ok()) return GiveUp(verified);
+    if (!verified.ok()) return GiveUpOnOwnError(verified);
     receiver_.done() ? Fetched() : VerifyNext();
   });
 }
 
 void Fetcher::GiveUp(const absl::Status& why) {
   const auto longer = std::min(2 * backoff_, options_.max_backoff);
-  const auto time = std::exchange(backoff_, longer);
-  GiveUpFor(absl::IsResourceExhausted(why) ? options_.disk_full_backoff : time, why);
+  GiveUpFor(std::exchange(backoff_, longer), why);
+}
+
+void Fetcher::GiveUpOnOwnError(const absl::Status& why) {
+  if (!absl::IsResourceExhausted(why)) return GiveUp(why);
+  GiveUpFor(options_.disk_full_backoff, why);
+  // A quota refuses writes although the disk shows room. Only the long pause helps then.
+  if (!receiver_.CheckRoom().ok()) WatchRoom(clock_.Monotonic() + options_.disk_full_backoff);
+}
+
+// Ends the pause as soon as the snapshot fits. The check does not involve the sender.
+void Fetcher::WatchRoom(Clock::Duration until) {
+  executor_.PostAfter(options_.room_check, [this, until, attempt = attempts_] {
+    if (attempt != attempts_ || clock_.Monotonic() >= until) return;
+    receiver_.CheckRoom().ok() ? Begin() : WatchRoom(until);
+  });
 }
 
 void Fetcher::GiveUpDamaged(const absl::Status& why) {
@@ -172,7 +186,9 @@ void Fetcher::GiveUpFor(std::chrono::milliseconds time, const absl::Status& why)
   failures_.Increment();
   logger_->warn("could not fetch a snapshot: {}; retrying in {} s", std::string(why.message()),
                 std::chrono::duration<double>(time).count());
-  executor_.PostAfter(time, [this] { Begin(); });
+  executor_.PostAfter(time, [this, attempt = attempts_] {
+    if (attempt == attempts_) Begin();
+  });
 }
 
 void Fetcher::WatchSilence() {

@@ -25,9 +25,10 @@ struct FetcherOptions {
   // member's own disk may be what is bad.
   std::chrono::milliseconds min_damaged_backoff{60'000};
   std::chrono::milliseconds max_damaged_backoff{600'000};
-  // After a full disk. Longer than a copy is kept that nobody uses (CheckpointOptions), or it would
-  // fill the other's disk as well.
+  // While this member's disk stays full. The pause exceeds the sender's keep of an unused copy
+  // (CheckpointOptions), or that copy would fill the sender's disk as well.
   std::chrono::milliseconds disk_full_backoff{90'000};
+  std::chrono::milliseconds room_check{1000};  // how often a full disk is checked during that pause
   std::chrono::milliseconds silence{10'000};  // a connection that says nothing for so long is left
   // A snapshot that was begun in a former life of the process and is not asked for is removed.
   std::chrono::milliseconds forget_after{60'000};
@@ -64,6 +65,8 @@ class Fetcher {
   void Verify();
   void VerifyNext();
   void GiveUp(const absl::Status& why);
+  void GiveUpOnOwnError(const absl::Status& why);
+  void WatchRoom(Clock::Duration until);
   void GiveUpDamaged(const absl::Status& why);
   void GiveUpFor(std::chrono::milliseconds time, const absl::Status& why);
   void WatchSilence();

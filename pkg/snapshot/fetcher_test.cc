@@ -40,6 +40,7 @@ class FetcherTest : public ::testing::Test {
         obs::NullLogger(), metrics_);
   }
   absl::StatusOr<raftpb::SnapshotMeta> Make(const std::string& dir) {
+    if (!made_.ok()) return made_;
     EXPECT_TRUE(theirs_.CreateDir(dir).ok());
     for (const char* name : {"/a", "/b", "/c", "/d"}) {
       EXPECT_TRUE(WriteFileDurably(theirs_, dir + name, std::string(230, 'a')).ok());
@@ -115,6 +116,7 @@ class FetcherTest : public ::testing::Test {
   int read_ = 0;  // files, to verify them
   std::function<void()> on_read_ = [] {};
   absl::Status verdict_;
+  absl::Status made_;  // the result of making a copy
 };
 
 TEST_F(FetcherTest, FetchesOnceWhatIsWanted) {
@@ -187,19 +189,44 @@ TEST_F(FetcherTest, WaitsLongerThoughFilesArrive) {
   EXPECT_EQ(executor_.next_timer(), std::chrono::milliseconds(400));
 }
 
-// The copy that it would ask for holds room on the other's disk.
+// Each request would renew the copy, which occupies room on the sender's disk.
 TEST_F(FetcherTest, AFullDiskIsLeftAloneUntilTheCopyIsGone) {
   ours_.SetCapacity(64 << 20);
   fetcher_->Want(40);
   Run();
   EXPECT_EQ(links_, 0);
-  ASSERT_EQ(fetched_, 0);
   EXPECT_FALSE(theirs_.List("/copies")->empty());
+  bool copy_was_gone = false;
   while (connects_ == 1) {
-    ASSERT_LT(clock_.now, std::chrono::minutes(5));
-    if (theirs_.List("/copies")->empty()) ours_.SetCapacity(128 << 20);
+    ASSERT_LT(clock_.now, std::chrono::minutes(10));
+    copy_was_gone = theirs_.List("/copies")->empty();
     Pass(executor_.next_timer());
   }
+  EXPECT_TRUE(copy_was_gone);
+  EXPECT_EQ(fetched_, 0);
+}
+
+TEST_F(FetcherTest, ResumesWithinASecondOfHavingRoom) {
+  ours_.SetCapacity(64 << 20);
+  fetcher_->Want(40);
+  Run();
+  while (clock_.now < std::chrono::seconds(5)) Pass(executor_.next_timer());
+  EXPECT_EQ(connects_, 1);
+  ours_.SetCapacity(128 << 20);
+  const auto room = clock_.now;
+  while (fetched_ == 0) {
+    Pass(executor_.next_timer());
+    ASSERT_LE(clock_.now - room, std::chrono::seconds(1));
+  }
+}
+
+// A sender with a full disk has made no copy that a long pause would spare.
+TEST_F(FetcherTest, ASendersFullDiskCausesOnlyAShortPause) {
+  made_ = absl::ResourceExhaustedError("No space left on device");
+  fetcher_->Want(40);
+  Run();
+  made_ = absl::OkStatus();
+  Pass(std::chrono::milliseconds(100));
   EXPECT_EQ(fetched_, 1);
 }
 

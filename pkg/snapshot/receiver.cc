@@ -79,7 +79,7 @@ absl::Status Receiver::Stage(const Manifest& manifest) {
 
 absl::Status Receiver::CheckRoom() const {
   KDB_ASSIGN_OR_RETURN(FileSystem::Space space, fs_.DiskSpace(options_.paths.dir));
-  const uint64_t missing = staging_->total_bytes() - staging_->staged_bytes();
+  const uint64_t missing = progress().total_bytes - progress().staged_bytes;
   if (space.available_bytes >= options_.reserve_bytes &&
       space.available_bytes - options_.reserve_bytes >= missing) {
     return absl::OkStatus();

@@ -45,6 +45,9 @@ class Receiver {
   // Verifies some of the files, or, when all are right, records them to be installed. After an
   // error Open follows: the disk's, or that of `verify`.
   absl::Status VerifyOrCommit();
+  // RESOURCE_EXHAUSTED: the rest of the snapshot, as far as it is known, does not fit beside the
+  // reserve. Needs no connection.
+  absl::Status CheckRoom() const;
   // What was fetched and not recorded is not wanted any more.
   absl::Status Drop();
   // Files were damaged, and their sender does not know yet.
@@ -64,7 +67,6 @@ class Receiver {
   absl::Status Resume();
   absl::StatusOr<Requests> Begin(const Manifest& manifest);
   absl::Status Stage(const Manifest& manifest);
-  absl::Status CheckRoom() const;
   absl::StatusOr<Requests> Take(const raftpb::SnapshotData& data);
   uint32_t PartBytes(const Staging::Position& at) const;
   Requests Ask();
