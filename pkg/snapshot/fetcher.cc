@@ -161,9 +161,12 @@ void Fetcher::GiveUp(const absl::Status& why) {
 
 void Fetcher::GiveUpOnOwnError(const absl::Status& why) {
   if (!absl::IsResourceExhausted(why)) return GiveUp(why);
+  // The room may just have returned. If the error repeats, a quota refuses the writes, and only the
+  // long pause helps.
+  const bool has_room = receiver_.CheckRoom().ok();
+  const bool quota = std::exchange(failed_with_room_, has_room) && has_room;
   GiveUpFor(options_.disk_full_backoff, why);
-  // A quota refuses writes although the disk shows room. Only the long pause helps then.
-  if (!receiver_.CheckRoom().ok()) WatchRoom(clock_.Monotonic() + options_.disk_full_backoff);
+  if (!quota) WatchRoom(clock_.Monotonic() + options_.disk_full_backoff);
 }
 
 // Ends the pause as soon as the snapshot fits. The check does not involve the sender.
@@ -186,7 +189,7 @@ void Fetcher::GiveUpFor(std::chrono::milliseconds time, const absl::Status& why)
   failures_.Increment();
   logger_->warn("could not fetch a snapshot: {}; retrying in {} s", std::string(why.message()),
                 std::chrono::duration<double>(time).count());
-  executor_.PostAfter(time, [this, attempt = attempts_] {
+  executor_.PostAfter(time, [this, attempt = ++attempts_] {
     if (attempt == attempts_) Begin();
   });
 }

@@ -29,7 +29,7 @@ struct FetcherOptions {
   // (CheckpointOptions), or that copy would fill the sender's disk as well.
   std::chrono::milliseconds disk_full_backoff{90'000};
   std::chrono::milliseconds room_check{1000};  // how often a full disk is checked during that pause
-  std::chrono::milliseconds silence{10'000};  // a connection that says nothing for so long is left
+  std::chrono::milliseconds silence{10'000};   // a connection that says nothing for so long is left
   // A snapshot that was begun in a former life of the process and is not asked for is removed.
   std::chrono::milliseconds forget_after{60'000};
 };
@@ -89,12 +89,13 @@ class Fetcher {
   Receiver receiver_;
   int snapshots_tried_ = 0;  // since one is wanted
   std::string tried_id_;     // the last of them, unless it was damaged
-  uint64_t attempts_ = 0;
+  uint64_t attempts_ = 0;    // also counts the pauses, so that a newer one cancels older timers
   std::unique_ptr<Attempt> attempt_;  // the last one, if it is under way; to verify, also
   Clock::Duration began_{0};
   Clock::Duration heard_{0};  // of the other side
   std::chrono::milliseconds backoff_;
   std::chrono::milliseconds damaged_backoff_;
+  bool failed_with_room_ = false;  // at the last error of a full disk
 
   GatedExecutor executor_;  // last: its tasks use all of the above
 };

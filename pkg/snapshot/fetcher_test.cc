@@ -220,6 +220,20 @@ TEST_F(FetcherTest, ResumesWithinASecondOfHavingRoom) {
   }
 }
 
+TEST_F(FetcherTest, AQuotaGetsOneEarlyRetry) {
+  verdict_ = absl::ResourceExhaustedError("Disk quota exceeded");
+  fetcher_->Want(40);
+  Run();
+  Pass(std::chrono::seconds(1));
+  EXPECT_EQ(connects_, 2);
+  // Of the two long pauses, only the second one starts an attempt.
+  while (executor_.next_timer() < std::chrono::seconds(90)) Pass(executor_.next_timer());
+  Pass(std::chrono::seconds(90));
+  EXPECT_EQ(connects_, 2);
+  Pass(std::chrono::seconds(1));
+  EXPECT_EQ(connects_, 3);
+}
+
 // A sender with a full disk has made no copy that a long pause would spare.
 TEST_F(FetcherTest, ASendersFullDiskCausesOnlyAShortPause) {
   made_ = absl::ResourceExhaustedError("No space left on device");
