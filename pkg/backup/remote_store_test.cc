@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 
 #include <atomic>
+#include <set>
 
 #include "pkg/backup/fake_cluster_test.h"
 #include "pkg/backup/restore/verify.h"
@@ -206,6 +207,30 @@ TEST_F(RemoteStoreTest, CheckpointsAndLogAreKeptWhileTheStoreIsAway) {
   ASSERT_EQ(CreateWide().status(), absl::OkStatus());
   store_.before = nullptr;
   EXPECT_EQ(Restored().value(), cluster_.Served());
+}
+
+TEST_F(RemoteStoreTest, CheckpointsAreKeptWhileAnotherCallToTheServersIsSlow) {
+  cluster_.reads_at_once = 8;
+  Tally renewals;
+  std::atomic<bool> slow = false;
+  int opened = 0;
+  std::set<std::string> delayed;
+  cluster_.before = [&](std::string_view method) {
+    if (method == "ReadCheckpoint") {
+      if (!slow.exchange(false)) return absl::OkStatus();
+      renewals.Add();
+      return absl::UnavailableError("the renewal's result does not matter");
+    }
+    if (method == "Hold") cluster_.Run("INCR a");  // so that the backup has log
+    const bool after_first = method != "OpenCheckpoint" || ++opened > 1;
+    const bool may_be_slow = method == "OpenCheckpoint" || method == "Hold" || method == "ReadLog";
+    if (!may_be_slow || !after_first || !delayed.emplace(method).second) return absl::OkStatus();
+    slow = true;
+    clock_.Advance(std::chrono::seconds(1));
+    return renewals.Await(static_cast<int>(delayed.size()));
+  };
+  ASSERT_EQ(CreateWide().status(), absl::OkStatus());
+  EXPECT_EQ(renewals.Add(0), 3);
 }
 
 TEST_F(RemoteStoreTest, FindReportsTheNewestAtOnceAndStopsAtItsLimit) {

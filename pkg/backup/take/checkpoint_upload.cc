@@ -29,6 +29,10 @@ absl::Status AbortedUnlessFinal(uint64_t gid, const absl::Status& error) {
       fmt::format("cannot get a checkpoint of group {}: {}", gid, std::string(error.message())));
 }
 
+bool IsUnderWay(const std::future<void>& call) {
+  return call.valid() && call.wait_for(std::chrono::seconds(0)) == std::future_status::timeout;
+}
+
 }  // namespace
 
 absl::Status CheckpointUpload::Open(uint64_t gid, const std::vector<catalog::Member>& members,
@@ -39,11 +43,12 @@ absl::Status CheckpointUpload::Open(uint64_t gid, const std::vector<catalog::Mem
                                                         parts_.repository.cluster_id(), gid);
     call.request.set_min_index(min_index);
     for (int i = 0; i < kOpenTries; ++i) {
-      absl::StatusOr<backuppb::OpenCheckpointReply> reply = parts_.servers.OpenCheckpoint(call);
+      absl::StatusOr<backuppb::OpenCheckpointReply> reply =
+          Await([&] { return parts_.servers.OpenCheckpoint(call); });
       KeepAlive();
       if (reply.ok()) {
         total_bytes_ += snapshot::TotalBytes(reply->manifest());
-        open_[gid] = {member, *std::move(reply)};
+        open_[gid] = {member, *std::move(reply), parts_.clock.Monotonic()};
         return absl::OkStatus();
       }
       error = reply.status();
@@ -55,11 +60,20 @@ absl::Status CheckpointUpload::Open(uint64_t gid, const std::vector<catalog::Mem
   return AbortedUnlessFinal(gid, error);
 }
 
-// A checkpoint that is gone shows when its files are read.
+// Each renewal has a thread, so that a slow member delays neither the upload nor other renewals.
 void CheckpointUpload::KeepAlive() {
-  if (parts_.clock.Monotonic() - kept_alive_ < kKeepAliveEvery) return;
-  kept_alive_ = parts_.clock.Monotonic();
-  for (const auto& [gid, checkpoint] : open_) ReadPart(checkpoint, 0, 0, 0).status().IgnoreError();
+  const Clock::Duration now = parts_.clock.Monotonic();
+  for (auto& [gid, checkpoint] : open_) {
+    if (now - checkpoint.renewed < kKeepAliveEvery || IsUnderWay(checkpoint.renewal)) continue;
+    checkpoint.renewed = now;
+    // A checkpoint that is gone shows when its files are read.
+    auto renew = [this, open = &checkpoint] { ReadPart(*open, 0, 0, 0).status().IgnoreError(); };
+    if (parts_.servers.width() > 1) {
+      checkpoint.renewal = std::async(std::launch::async, renew);
+    } else {
+      renew();
+    }
+  }
 }
 
 absl::StatusOr<std::string> CheckpointUpload::AwaitPart(Reads& reads, const Checkpoint& checkpoint,
@@ -77,7 +91,7 @@ absl::StatusOr<std::string> CheckpointUpload::AwaitPart(Reads& reads, const Chec
       return AbortedUnlessFinal(checkpoint.reply.manifest().gid(), part.status());
     }
     KDB_RETURN_IF_ERROR(parts_.servers.Pause(kReadPause));
-    part = ReadPart(checkpoint, file, offset, bytes);
+    part = Await([&] { return ReadPart(checkpoint, file, offset, bytes); });
   }
 }
 
@@ -144,7 +158,8 @@ absl::Status CheckpointUpload::UploadFile(const Checkpoint& checkpoint, int numb
   uint32_t crc = 0;
   std::string piece;
   const uint64_t step = std::min<uint64_t>(kPartBytes, parts_.piece_bytes);
-  Reads reads(parts_.servers.width());
+  Reads reads(
+      parts_.servers.width(), [this] { KeepAlive(); }, parts_.poll);
   for (uint64_t offset = 0, asked = 0; offset < file->bytes();) {
     for (; asked < std::min(file->bytes(), offset + window_ * step); asked += step) {
       reads.Add(step, [this, &checkpoint, number, asked, left = file->bytes() - asked, step] {

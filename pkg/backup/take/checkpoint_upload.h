@@ -2,8 +2,10 @@
 #pragma once
 
 #include <cstdint>
+#include <future>
 #include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "pkg/backup/progress.h"
@@ -35,6 +37,15 @@ class CheckpointUpload {
   uint64_t index(uint64_t gid) const { return open_.at(gid).reply.manifest().meta().index(); }
   // Keeps the open checkpoints from expiring. It is cheap if it was called lately.
   void KeepAlive();
+  // Returns the result of a slow call to the servers, and keeps the open checkpoints meanwhile.
+  // `call` may run on another thread.
+  template <typename Call>
+  auto Await(Call call) {
+    Requests<decltype(call())> calls(
+        parts_.servers.width(), [this] { KeepAlive(); }, parts_.poll);
+    calls.Add(0, std::move(call));
+    return calls.Next();
+  }
   // Fills in the group's member, checkpoint and files. `before` is its part of an earlier backup,
   // with only those files that the store has whole. ABORTED: another attempt may do better; `group`
   // then has the files that are complete.
@@ -46,6 +57,8 @@ class CheckpointUpload {
   struct Checkpoint {
     catalog::Member member;
     backuppb::OpenCheckpointReply reply;
+    Clock::Duration renewed{};
+    std::future<void> renewal = {};  // last: its thread reads the fields above
   };
 
   using Reads = Requests<absl::StatusOr<std::string>>;
@@ -63,7 +76,6 @@ class CheckpointUpload {
 
   const Parts parts_;
   std::map<uint64_t, Checkpoint> open_;  // by group
-  Clock::Duration kept_alive_ = parts_.clock.Monotonic();
   uint64_t total_bytes_ = 0;
   uint64_t done_bytes_ = 0;
   int window_ = 1;  // reads in flight

@@ -121,7 +121,8 @@ class Creator {
     }
     backuppb::Manifest manifest;
     manifest.set_id(id_);
-    KDB_ASSIGN_OR_RETURN(*manifest.mutable_mark(), AwaitMark(/*exact=*/true));
+    KDB_ASSIGN_OR_RETURN(*manifest.mutable_mark(),
+                         files.Await([this] { return AwaitMark(/*exact=*/true); }));
     *manifest.mutable_catalog() = servers_.Catalog();
     KDB_RETURN_IF_ERROR(AwaitStore(files, [&] { return KeepOrder(*manifest.mutable_mark()); }));
     for (const backuppb::GroupMark& mark : manifest.mark().groups()) {
@@ -219,7 +220,8 @@ class Creator {
   absl::Status UploadLog(CheckpointUpload& files, uint64_t last, backuppb::GroupBackup& group) {
     const uint64_t checkpoint = files.index(group.gid());
     for (uint64_t done = checkpoint; done < last;) {
-      const absl::StatusOr<backuppb::Segment> segment = log_.Fetch(group.gid(), done + 1, last);
+      const absl::StatusOr<backuppb::Segment> segment =
+          files.Await([&] { return log_.Fetch(group.gid(), done + 1, last); });
       if (IsFinal(segment.status())) return segment.status();
       if (!segment.ok()) return absl::AbortedError(segment.status().message());
       KDB_RETURN_IF_ERROR(AwaitStore(files, [&] {
