@@ -297,8 +297,10 @@ def moved_slot(scene):
 
 def drain(scene):
     waiter, other = scene.block("BLPOP near far 0"), scene.block("BLPOP near far 0", proxy=0)
+    brief = scene.block("BLPOP idle 3")
     stopped = scene.cluster.signal(["proxy-1"], signal.SIGTERM)
-    expect("a waiter of the draining proxy", waiter.reply(), None)
+    expect("an endless waiter of the draining proxy", waiter.socket.recv(1), b"")
+    expect("a waiter whose timeout ends during the drain", brief.reply(), None)
     scene.client.check("RPUSH far a", b":1")
     expect("a waiter of the other proxy", other.reply(), [b"far", b"a"])
     scene.stack.close()

@@ -146,7 +146,7 @@ TEST_F(PushesTest, ADrainSeesThePopOfAClientThatHasLeft) {
   Sleep(1, "blpop q 0");
   Pushed({"lpush q job"});
   waiters_.Cancel(1);
-  waiters_.Drain();
+  waiters_.Drain({});
   EXPECT_TRUE(waiters_.following());
   Answer(kJob);
   EXPECT_FALSE(waiters_.following());

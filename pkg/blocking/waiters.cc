@@ -17,6 +17,12 @@ constexpr std::chrono::milliseconds kLongestTimeout = std::chrono::years(100);
 constexpr std::chrono::seconds kLongestTimer{1};
 constexpr uint64_t kWantsOutcome = 1;  // a ticket's client
 
+Clock::Duration DeadlineOf(const Request& request, const Clock& clock) {
+  const std::chrono::milliseconds timeout{request.timeout_ms()};
+  if (timeout.count() == 0) return Clock::Duration::max();
+  return clock.Monotonic() + std::min(timeout, kLongestTimeout);
+}
+
 }  // namespace
 
 Waiters::Waiters(const Parts& parts)
@@ -47,7 +53,7 @@ Task Waiters::Guarded(Task work) {
 void Waiters::Block(uint64_t client, RequestRef request, Done done) {
   MutexLock lock(mu_);
   if (*self_ == nullptr) return;
-  const bool waits = request->waits() && !draining_;
+  const bool waits = request->waits() && DeadlineOf(*request, parts_.clock) <= last_deadline_;
   if (waits && places_ + request->keys() > kMaxAwaitedKeys) {
     return done(fmt::format("-ERR the clients of this proxy would wait for more than {} keys; "
                             "nothing was executed. Wait for fewer keys, or add proxies\r\n",
@@ -57,7 +63,7 @@ void Waiters::Block(uint64_t client, RequestRef request, Done done) {
   Waiter& waiter =
       waiters_.emplace(client, Waiter{client, std::move(request), std::move(done)}).first->second;
   if (!waits) {
-    waiter.ending = Ending::kNull;
+    waiter.ending = waiter.request->waits() ? Ending::kDismissed : Ending::kNull;
     return StartTry(waiter, nullptr);
   }
   Enter(waiter);
@@ -84,9 +90,8 @@ void Waiters::Enter(Waiter& waiter) {
   }
   places_ += waiter.places.size();
   Count(waiter, !waiter.request->needs_cursors());
-  const std::chrono::milliseconds timeout{waiter.request->timeout_ms()};
-  if (timeout.count() == 0) return;
-  waiter.deadline = parts_.clock.Monotonic() + std::min(timeout, kLongestTimeout);
+  waiter.deadline = DeadlineOf(*waiter.request, parts_.clock);
+  if (waiter.deadline == Clock::Duration::max()) return;
   deadlines_.emplace(waiter.deadline, waiter.client);
   Arm();
 }
@@ -146,14 +151,15 @@ bool Waiters::Unblock(uint64_t client, bool with_error) {
   return End(client, with_error ? Ending::kError : Ending::kNull);
 }
 
-void Waiters::Drain() {
+void Waiters::Drain(Clock::Duration until) {
   MutexLock lock(mu_);
-  draining_ = true;
+  last_deadline_ = until;
   std::vector<uint64_t> clients;
-  clients.reserve(waiters_.size());
-  for (const auto& [client, waiter] : waiters_) clients.push_back(client);
+  for (const auto& [client, waiter] : waiters_) {
+    if (waiter.deadline > until) clients.push_back(client);
+  }
   std::ranges::sort(clients);
-  for (const uint64_t client : clients) End(client, Ending::kNull);
+  for (const uint64_t client : clients) End(client, Ending::kDismissed);
 }
 
 // Null says that the keys were empty. So it needs a try that found them so, and none in doubt.
@@ -172,7 +178,7 @@ void Waiters::AnswerEmpty(Waiter& waiter) {
   resp::ReplyWriter writer(waiter.request->mode().version, reply);
   if (waiter.ending == Ending::kError) {
     writer.Error("UNBLOCKED client unblocked via CLIENT UNBLOCK");
-  } else {
+  } else if (waiter.ending != Ending::kDismissed) {
     writer.NullArray();
   }
   Remove(waiter)(std::move(reply), parts_.clock.Monotonic());

@@ -62,7 +62,7 @@ class Waiters final : public pubsub::Receiver {
     SubmitTransaction submit_transaction = nullptr;
   };
   // Gets one reply. `since` is when the client stopped waiting, for its latency. It must not call
-  // the waiters.
+  // the waiters. An empty reply dismisses the client: its connection must close without a reply.
   using Done = absl::AnyInvocable<void(std::string reply, Clock::Duration since)>;
   // Shared by the client's connection, which may have to put the reply back, and its tries.
   using RequestRef = std::shared_ptr<const Request>;
@@ -85,8 +85,9 @@ class Waiters final : public pubsub::Receiver {
   bool Unblock(uint64_t client, bool with_error);
   // Returns the elements of a reply that nobody will read to their key.
   void PutBack(const Request& request, std::string_view reply);
-  // Answers all clients as if their time were up, and later ones after one try.
-  void Drain();
+  // Dismisses the clients whose timeout ends after `until`, and later such clients after one try.
+  // A client whose try takes an element still gets that element.
+  void Drain(Clock::Duration until);
   // Drops all clients, and uses none of its parts but the executor from now on.
   void Stop();
 
@@ -143,7 +144,7 @@ class Waiters final : public pubsub::Receiver {
   };
   // Shared by its waiter and the router's callback, either of which may end first.
   using TryRef = std::shared_ptr<Try>;
-  enum class Ending : uint8_t { kNotYet, kNull, kError };
+  enum class Ending : uint8_t { kNotYet, kNull, kError, kDismissed };
   struct Waiter {
     uint64_t client = 0;
     RequestRef request;
@@ -271,8 +272,8 @@ class Waiters final : public pubsub::Receiver {
     size_t queues = 0;
     size_t groups = 0;
   };
-  std::unordered_map<std::string, KeyUse> key_uses_ ABSL_GUARDED_BY(mu_);  // by signal
-  bool draining_ ABSL_GUARDED_BY(mu_) = false;
+  std::unordered_map<std::string, KeyUse> key_uses_ ABSL_GUARDED_BY(mu_);        // by signal
+  Clock::Duration last_deadline_ ABSL_GUARDED_BY(mu_) = Clock::Duration::max();  // see Drain
 
   // Names whose registration the uplink has yet to confirm, by the number of its ticket.
   std::unordered_map<uint64_t, pubsub::Changes> registering_ ABSL_GUARDED_BY(mu_);

@@ -171,11 +171,26 @@ TEST_F(WaitersTest, UnblockAndDrainEndTheWait) {
   Sleep(2, "blmove q r LEFT LEFT 0");
   EXPECT_TRUE(waiters_.Unblock(1, /*with_error=*/true));
   EXPECT_FALSE(waiters_.Unblock(1, /*with_error=*/true));
-  waiters_.Drain();
+  waiters_.Drain(clock_.now);
   Block(3, "blpop q 0");
   Answer(kNull);
-  EXPECT_THAT(replies_,
-              ElementsAre(Pair(1, StartsWith("-UNBLOCKED")), Pair(2, kNull), Pair(3, kNull)));
+  EXPECT_THAT(replies_, ElementsAre(Pair(1, StartsWith("-UNBLOCKED")), Pair(2, ""), Pair(3, "")));
+}
+
+TEST_F(WaitersTest, ADrainInventsNoTimeout) {
+  Sleep(1, "blpop q 2");
+  Sleep(2, "blpop r 300");
+  waiters_.Drain(clock_.now + seconds(8));
+  EXPECT_THAT(replies_, ElementsAre(Pair(2, "")));
+  Pass(seconds(2));
+  EXPECT_THAT(replies_, ElementsAre(Pair(1, kNull), Pair(2, "")));
+}
+
+TEST_F(WaitersTest, ADrainDeliversTheElementOfATryUnderWay) {
+  Block(1, "blpop q 0");
+  waiters_.Drain(clock_.now);
+  Answer(kJob);
+  EXPECT_THAT(replies_, ElementsAre(Pair(1, kJob)));
 }
 
 TEST_F(WaitersTest, AKeyStaysRegisteredForAWhile) {

@@ -425,7 +425,8 @@ void Waiters::OnEmpty(Waiter& waiter) {
 void Waiters::OnTimeout(Waiter& waiter, std::string reply, routing::ReplyKind kind) {
   if (waiter.ending != Ending::kNotYet) {
     const Clock::Duration began = waiter.current->began;
-    return waiter.found_empty ? AnswerEmpty(waiter) : Remove(waiter)(std::move(reply), began);
+    if (waiter.found_empty || waiter.ending == Ending::kDismissed) return AnswerEmpty(waiter);
+    return Remove(waiter)(std::move(reply), began);
   }
   Queue* turn = waiter.turn;
   EndTurn(waiter);

@@ -162,15 +162,19 @@ size_t Connection::RunRequests(std::string_view data) {
         End(CloseReason::kProtocolError);
         session_.RefuseRequest(parser_.error(), read_at_);
         return data.size();
-      case resp::RequestParser::Outcome::kRequest:
+      case resp::RequestParser::Outcome::kRequest: {
         wide_ = parser_.args().size() >= kWideArguments;
+        const bool may_end = drains_later_ && session_.in_transaction();
         if (parser_.args().empty() || session_.Run(parser_.args(), parser_.consumed(), read_at_)) {
           used += parser_.consumed();
         } else {  // it is parsed again in its turn
           offered_bytes_ = parser_.consumed();
           parser_.Parse({});  // gives memory back
         }
+        if (may_end && !ended_ && !closed_)
+          Drain();  // before a pipeline opens its next transaction
         break;
+      }
       case resp::RequestParser::Outcome::kTooLarge:
         used += parser_.consumed();
         session_.RefuseRequest(parser_.error(), read_at_);

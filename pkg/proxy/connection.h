@@ -45,7 +45,8 @@ class Connection : public std::enable_shared_from_this<Connection>, public routi
   // Closes with the reply to the client's next command: a client that waits for a reply sends
   // nothing meanwhile, so none of its commands meets a closed connection.
   void Retire() { retiring_ = true; }
-  // Runs no more; closes when what was read is answered and the client has the replies.
+  // Starts no command after the one in line, or after the end of the open transaction. Closes when
+  // the client has the replies.
   void Drain();
   void Close(CloseReason reason);
   const ClientInfo& info();
@@ -129,7 +130,7 @@ class Connection : public std::enable_shared_from_this<Connection>, public routi
   bool peeks_later_ = false;   // its client is blocked, and has sent more
   bool wide_ = false;          // its last request, which may be unfinished, has very many arguments
   bool retiring_ = false;
-  bool drains_later_ = false;  // when it has left the line
+  bool drains_later_ = false;  // after its turn in line, or after its transaction
   bool ended_ = false;         // runs no more: end of file, QUIT, a protocol error, drain
   bool eof_ = false;
   bool unreachable_ = false;

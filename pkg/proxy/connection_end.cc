@@ -47,8 +47,9 @@ bool Connection::AtRest() {
          input_.empty() && !socket_.HasInput();
 }
 
+// Some libraries reconnect unseen, and would then commit a transaction without its WATCH.
 void Connection::Drain() {
-  drains_later_ = in_line();
+  drains_later_ = in_line() || session_.in_transaction();
   if (!drains_later_) End(CloseReason::kDrain);
 }
 

@@ -359,19 +359,25 @@ void IoThread::KeepClients(Task done) {
   });
 }
 
-void IoThread::Drain() {
-  executor_.Post([this] {
+void IoThread::Drain(std::chrono::milliseconds grace) {
+  executor_.Post([this, grace] {
     draining_ = true;
     shard_probe_.Stop();
     tracking_check_.Stop();
     if (events_keeper_) events_keeper_->Stop();
     if (function_keeper_) function_keeper_->Stop();
-    if (waiters_ != nullptr) waiters_->Drain();
+    if (waiters_ != nullptr) waiters_->Drain(clock().Monotonic() + grace);
     for (const auto& [id, connection] : connections_) connection->Retire();
     DrainSilent(options_.last_command);
     executor_.PostAfter(options_.last_command, [this] {
       gate_.CloseAll(Protocol::kResp);
       DrainSilent({});
+    });
+    executor_.PostAfter(grace, [this] {
+      for (const auto& [id, connection] : connections_) {
+        if (connection->session().in_transaction() && !connection->ended())
+          connection->End(CloseReason::kDrain);
+      }
     });
     CheckDrained();
   });
@@ -394,7 +400,7 @@ void IoThread::Release() {
 void IoThread::CheckDrained() {
   if (!draining_ || drained_.load()) return;
   if (holds_ > 0 || !gate_.empty() || !connections_.empty() || !router_->idle()) return;
-  if (waiters_ != nullptr && waiters_->following()) return;
+  if (waiters_ != nullptr && (waiters_->following() || waiters_->blocked() > 0)) return;
   router_->CloseSessions();
   drained_.store(true);
   MutexLock lock(shared_.drain_mu);

@@ -116,8 +116,9 @@ class IoThread {
   // No client moves from here to another thread once `done` is called, on this thread.
   void KeepClients(Task done);
   // After KeepClients of all threads. Lets clients send one more command, finishes what is in
-  // flight, then closes. drained() tells when.
-  void Drain();
+  // flight, then closes. drained() tells when. Open transactions get `grace` to finish, and so do
+  // blocking commands whose timeout ends by then.
+  void Drain(std::chrono::milliseconds grace);
   bool drained() const { return drained_.load(); }
   // When the loop last came round, which it does at least every 250 ms; monotonic.
   Clock::Duration last_tick() const { return last_tick_.load(std::memory_order_relaxed); }

@@ -252,6 +252,7 @@ bool ProxyServer::alive() {
 
 bool ProxyServer::Drain(std::chrono::milliseconds limit) {
   auto until = std::chrono::steady_clock::now() + limit;
+  const std::chrono::milliseconds grace = limit * 4 / 5;  // the rest is for the last replies
   draining_.store(true);
   for (const auto& acceptor : acceptors_) acceptor->Stop();
   if (kv_server_ != nullptr) kv_server_->StopAccepting();
@@ -259,11 +260,11 @@ bool ProxyServer::Drain(std::chrono::milliseconds limit) {
   // acceptors' thread: a client whose connection ends finds none of them open.
   auto unsettled = std::make_shared<std::atomic<size_t>>(threads_.size());  // shared by the threads
   for (const auto& thread : threads_) {
-    thread->KeepClients([this, unsettled] {
+    thread->KeepClients([this, unsettled, grace] {
       if (unsettled->fetch_sub(1) > 1) return;
-      threads_.front()->executor().Post([this] {
+      threads_.front()->executor().Post([this, grace] {
         if (kv_server_ != nullptr) kv_server_->Drain();
-        for (const auto& each : threads_) each->Drain();
+        for (const auto& each : threads_) each->Drain(grace);
       });
     });
   }

@@ -228,6 +228,25 @@ TEST_F(ProxyServerTest, DrainEndsAConnectionTogetherWithAReply) {
   drain.join();
 }
 
+TEST_F(ProxyServerTest, DrainLetsOpenTransactionsFinish) {
+  options_.last_command = {};
+  options_.io_threads = 1;
+  Start();
+  Client idle(server_->port()), watcher(server_->port()), queuer(server_->port());
+  Expect(idle, "PING", "+PONG\r\n");
+  Expect(watcher, "WATCH a", "+OK\r\n");
+  Expect(queuer, "MULTI", "+OK\r\n");
+  const std::jthread drain([&] { EXPECT_TRUE(server_->Drain(std::chrono::hours(1))); });
+  EXPECT_EQ(idle.Read(1), "");
+  Expect(watcher, "GET a", "$-1\r\n");
+  Expect(watcher, "MULTI", "+OK\r\n");
+  Expect(watcher, "SET a 1", "+QUEUED\r\n");
+  Expect(watcher, "EXEC", "*1\r\n+OK\r\n");
+  EXPECT_EQ(watcher.Read(1), "");
+  queuer.Send("SET b 1\r\nEXEC\r\nMULTI\r\nSET b 2\r\n");
+  EXPECT_EQ(queuer.ReadAll(), "+QUEUED\r\n*1\r\n+OK\r\n");
+}
+
 // The client reads nothing until its connection has ended, and has sent more than the proxy read.
 TEST_F(ProxyServerTest, DrainLosesNoReplyOfACommandThatWasExecuted) {
   options_.last_command = {};
