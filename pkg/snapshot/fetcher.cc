@@ -214,6 +214,7 @@ void Fetcher::Drop() {
   SetTried(0, "");
   attempt_ = nullptr;
   damaged_backoff_ = options_.min_backoff;
+  failed_with_room_ = false;
   if (absl::Status s = receiver_.Drop(); !s.ok()) {
     logger_->warn("could not remove a snapshot that is no longer needed: {}",
                   std::string(s.message()));
