@@ -29,8 +29,8 @@ absl::Status AbortedUnlessFinal(uint64_t gid, const absl::Status& error) {
       fmt::format("cannot get a checkpoint of group {}: {}", gid, std::string(error.message())));
 }
 
-bool IsUnderWay(const std::future<void>& call) {
-  return call.valid() && call.wait_for(std::chrono::seconds(0)) == std::future_status::timeout;
+bool IsUnderWay(const std::future<void>& call, std::chrono::milliseconds wait = {}) {
+  return call.valid() && call.wait_for(wait) == std::future_status::timeout;
 }
 
 }  // namespace
@@ -148,7 +148,8 @@ absl::Status CheckpointUpload::Upload(const backuppb::GroupBackup& before,
     group->mutable_files()->RemoveLast();
     return copied;
   }
-  open_.erase(group->gid());
+  const auto ended = open_.extract(group->gid());
+  while (IsUnderWay(ended.mapped().renewal, parts_.poll)) KeepAlive();
   return absl::OkStatus();
 }
 
