@@ -136,6 +136,25 @@ TEST_F(ReclaimerTest, SortedWritesReachTheLastLevelInOneMerge) {
   EXPECT_FALSE(Layout::Of(*db_).HasSortedWrites());
 }
 
+TEST_F(ReclaimerTest, SortedWritesTakeOlderRecordsOfTheLevelsBetweenAlong) {
+  LoadMixed();
+  Put(Key(0, 1), kSmall);
+  Put(Key(0, 9), kSmall);
+  ASSERT_TRUE(db_->Flush({}).ok());
+  const Layout before = Layout::Of(*db_);
+  const int base = static_cast<int>(before.base_level);
+  ASSERT_LT(before.base_level, before.last_level());
+  ASSERT_TRUE(db_->CompactFiles({}, {before.levels[0].at(0).name}, base).ok());
+  Delete(Key(0, 9));
+  for (size_t partition = 1; partition <= Level0Policy::kUsualFiles; ++partition) {
+    Put(Key(0, partition), 2 * kSmall);
+    ASSERT_TRUE(db_->Flush({}).ok());
+  }
+  ASSERT_TRUE(reclaimer_->Step());
+  const Layout after = Layout::Of(*db_);
+  EXPECT_EQ(after.BytesOf(after.last_level()), after.table_bytes());
+}
+
 TEST(LayoutTest, TheLargestMergeAllowsForAFlushThatSpansAllKeys) {
   const Layout layout{.levels = {{{.level = 0, .first = "x", .last = "y", .bytes = 1}},
                                  {{.level = 1, .first = "a", .last = "b", .bytes = 10},
