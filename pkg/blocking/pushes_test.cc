@@ -142,14 +142,12 @@ TEST_F(PushesTest, ThePopOutlastsItsClientAndItsTimeout) {
   EXPECT_THAT(Sent(), ElementsAre("lpush q job"));
 }
 
-TEST_F(PushesTest, ADrainSeesThePopOfAClientThatHasLeft) {
+TEST_F(PushesTest, ADrainPutsBackThePopOfAClientThatHasLeft) {
   Sleep(1, "blpop q 0");
   Pushed({"lpush q job"});
   waiters_.Cancel(1);
   waiters_.Drain({});
-  EXPECT_TRUE(waiters_.following());
   Answer(kJob);
-  EXPECT_FALSE(waiters_.following());
   EXPECT_THAT(Sent(), ElementsAre("lpush q job"));
 }
 

@@ -77,8 +77,6 @@ class Waiters final : public pubsub::Receiver {
   // The router of `sender` has just queued `op`. If that pushes to awaited keys, this sends the
   // pops of their oldest clients after it. Call it on that router's thread.
   void Follow(const routing::ShardOp& op, const Sender& sender);
-  // Whether such a pop is under way. Its element may have to be put back, so a drain waits for it.
-  bool following() const { return following_ > 0; }
   // The client is gone. An element that its try still takes is put back.
   void Cancel(uint64_t client);
   // CLIENT UNBLOCK. Returns whether the client was blocked. A try under way may still serve it.
@@ -259,7 +257,6 @@ class Waiters final : public pubsub::Receiver {
 
   // Counts the awaited keys by a hash, so that a push to another key seldom takes the lock.
   std::array<std::atomic<uint32_t>, 4096> awaited_ = {};
-  std::atomic<size_t> following_ = 0;  // unanswered pops that have followed a push
   WaiterCounts counts_;
 
   // No push is submitted under it, because the router would call Follow.

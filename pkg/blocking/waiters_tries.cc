@@ -273,7 +273,6 @@ bool Waiters::SendAfterPush(Waiter& waiter, const Queue& queue, const Sender& se
   attempt.first = first;
   attempt.last = std::min(last, request.keys());
   attempt.group = group;
-  ++following_;
   // A handle belongs to one thread, so the callback owns this one, and the pop is never withdrawn.
   auto order = std::make_unique<routing::ClientHandle>();
   routing::ClientHandle& client = *order;
@@ -294,7 +293,6 @@ void Waiters::OnReply(const TryRef& attempt, routing::Reply reply) {
   const Request& request = *attempt->request;
   {
     MutexLock lock(mu_);
-    if (attempt->step == Step::kPopAfterPush) --following_;
     const bool expected_element = std::exchange(attempt->has_element, false);
     EndStall(attempt);
     if (attempt->reads_expiry) {

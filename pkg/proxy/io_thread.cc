@@ -375,7 +375,8 @@ void IoThread::Drain(std::chrono::milliseconds grace) {
     });
     executor_.PostAfter(grace, [this] {
       for (const auto& [id, connection] : connections_) {
-        if (connection->session().in_transaction() && !connection->ended())
+        if (connection->session().in_transaction() && !connection->ended() &&
+            !connection->in_line())
           connection->End(CloseReason::kDrain);
       }
     });
@@ -400,11 +401,21 @@ void IoThread::Release() {
 void IoThread::CheckDrained() {
   if (!draining_ || drained_.load()) return;
   if (holds_ > 0 || !gate_.empty() || !connections_.empty() || !router_->idle()) return;
-  if (waiters_ != nullptr && (waiters_->following() || waiters_->blocked() > 0)) return;
+  if (WaitersAreNeeded()) return;
   router_->CloseSessions();
   drained_.store(true);
+  IoThread& first = *shared_.threads.front();
+  if (&first != this) first.executor_.Post([&first] { first.CheckDrained(); });
   MutexLock lock(shared_.drain_mu);
   shared_.drain_cv.NotifyAll();
+}
+
+bool IoThread::WaitersAreNeeded() const {
+  if (waiters_ == nullptr) return false;
+  const auto has_clients = [this](IoThread* thread) {
+    return thread != this && !thread->drained();
+  };
+  return std::ranges::any_of(shared_.threads, has_clients) || shared_.blocking_requests > 0;
 }
 
 void IoThread::NoteLoad() {

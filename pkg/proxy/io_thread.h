@@ -77,6 +77,8 @@ struct IoShared {
   std::atomic<int64_t> output_bytes{0};  // unread replies of all clients
   std::atomic<uint64_t> hung_up{
       0};  // connections that stay only for the commands of clients that left
+  // Blocking commands that may still take an element, or have to put one back.
+  std::atomic<size_t> blocking_requests{0};
   ShardWatch shards{logger};
   CrossSlotTotals cross_slots{};
   MonitorHub monitors{};
@@ -147,6 +149,7 @@ class IoThread {
   TrackingCheck& tracking_check() { return tracking_check_; }
   const Clock& clock() const { return shared_.context.clock; }
   const ConnectionLimits& limits() const { return options_.connection; }
+  std::atomic<size_t>& blocking_requests() { return shared_.blocking_requests; }
   const ProxyContext& context() const { return shared_.context; }
   net::Intake& input() { return shared_.input; }
   routing::ReplyRoom& reply_room() { return shared_.reply_room; }
@@ -192,6 +195,8 @@ class IoThread {
   void PublishCounts();
   void HoldLinks();
   void CheckDrained();
+  // Whether the clients of any thread may still need this thread's waiters.
+  bool WaitersAreNeeded() const;
 
   const IoThreadOptions options_;
   IoShared& shared_;

@@ -65,7 +65,9 @@ class Session {
   bool held() const { return held_; }
   bool blocked() const { return info_.blocked; }
   // The client is between WATCH or MULTI and EXEC, or its held command may be a WATCH.
-  bool in_transaction() const { return !transaction_.idle() || (held_ && !blocked()); }
+  bool in_transaction() const {
+    return !transaction_.idle() || (held_ && !blocked() && paused_ == nullptr);
+  }
   // It has sent a command for the shards, so its handshake is over.
   bool served() const { return served_; }
   void NoteServed() { served_ = true; }

@@ -25,7 +25,14 @@ void Session::Block(const redis::Command& command, ArgSpan args) {
   served_ = held_ = info_.blocked = true;
   const uint64_t number = OpenReply(&command);
   NextReplyMode();
-  auto request = std::make_shared<const blocking::Request>(command, args, mode());
+  // The request lives until its element is delivered or put back, and a drain waits for that.
+  std::atomic<size_t>& requests = thread_.blocking_requests();
+  ++requests;
+  const blocking::Waiters::RequestRef request(new blocking::Request(command, args, mode()),
+                                              [&requests](const blocking::Request* ended) {
+                                                delete ended;
+                                                --requests;
+                                              });
   blocked_in_ = request;
   auto deliver = [weak = connection_.weak_from_this(), &home = thread_, number, request](
                      const std::string& reply, Clock::Duration since) {
