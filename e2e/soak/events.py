@@ -12,6 +12,7 @@ from e2e.soak import churn
 from e2e.soak.servers import LOG_HOLD_MIB, SLOTS, SmallVolumes
 
 _PATIENCE_S = 90
+_SNAPSHOT_RETRY_S = 90  # if dead bytes make a snapshot too large for the volume, the member asks for a newer one after this time
 _MOST_SENT = 1.2  # times the slot and its writes
 _ROOM_WITHIN_S = 30
 _FILLER_BYTES = 50_000
@@ -40,7 +41,8 @@ class Events:
             time.sleep(0.25)  # the archiver must not lose its log
         self.writer.insist([("DEL", key)])
         deployment.start([victim])
-        wait_for(f"a snapshot at {victim.name}", lambda: victim.metric("kdb_snapshots_installed_total"), _PATIENCE_S, step=0.5)
+        wait_for(f"a snapshot at {victim.name}", lambda: victim.metric("kdb_snapshots_installed_total"),
+                 _PATIENCE_S + _SNAPSHOT_RETRY_S, step=0.5)
         deployment.await_replicas(self._cluster.groups[gid])
         self._say(f"{victim.name} is back, after fetching {victim.metric('kdb_snapshot_fetched_bytes_total') / MIB:.0f} MiB")
 
