@@ -399,7 +399,7 @@ void IoThread::Release() {
 }
 
 void IoThread::CheckDrained() {
-  if (!draining_ || drained_.load()) return;
+  if (!draining_ || stopped_ || drained_.load()) return;
   if (holds_ > 0 || !gate_.empty() || !connections_.empty() || !router_->idle()) return;
   if (WaitersAreNeeded()) return;
   router_->CloseSessions();
