@@ -171,8 +171,8 @@ size_t Connection::RunRequests(std::string_view data) {
           offered_bytes_ = parser_.consumed();
           parser_.Parse({});  // gives memory back
         }
-        if (may_end && !ended_ && !closed_)
-          Drain();  // before a pipeline opens its next transaction
+        // The connection must end before its pipeline opens the next transaction.
+        if (may_end && !ended_ && !closed_) Drain();
         break;
       }
       case resp::RequestParser::Outcome::kTooLarge:

@@ -226,7 +226,7 @@ TEST_F(FetcherTest, AQuotaGetsOneEarlyRetry) {
   Run();
   Pass(std::chrono::seconds(1));
   EXPECT_EQ(connects_, 2);
-  // Of the two long pauses, only the second one starts an attempt.
+  // The second long pause cancels the timer of the first one.
   while (executor_.next_timer() < std::chrono::seconds(90)) Pass(executor_.next_timer());
   Pass(std::chrono::seconds(90));
   EXPECT_EQ(connects_, 2);
