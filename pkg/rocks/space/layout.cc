@@ -111,11 +111,25 @@ Merge Layout::Rewrite(const Table& table) const {
 }
 
 uint64_t Layout::LargestMerge() const {
-  uint64_t largest = 0;
-  for (size_t level = 0; level < last_level(); ++level) {
+  uint64_t largest = BytesOf(0) + BytesOf(base_level);
+  for (size_t level = base_level; level < last_level(); ++level) {
     for (const Table& table : levels[level]) largest = std::max(largest, MergeDown(table).bytes());
   }
   return largest;
+}
+
+bool Layout::HasSortedWrites() const {
+  if (levels[0].empty() || base_level == last_level()) return false;
+  auto [first, last] = KeysOf({.upper = levels[0]});
+  uint64_t overlap = 0;
+  for (size_t level = base_level; level <= last_level(); ++level) {
+    const std::span<const Table> tables = Overlapping(level, first, last);
+    if (tables.empty()) continue;
+    overlap += SumOf(tables, &Table::bytes);
+    first = std::min<std::string_view>(first, tables.front().first);
+    last = std::max<std::string_view>(last, tables.back().last);
+  }
+  return overlap <= BytesOf(0);
 }
 
 std::vector<std::string> Layout::CutsFor(const Merge& merge, uint64_t bytes) const {

@@ -66,7 +66,12 @@ struct Layout {
   Merge MergeDown(const Table& table) const;
   // Stays in the table's level, unless that is level 0.
   Merge Rewrite(const Table& table) const;
+  // Level 0 counts with the whole base level: the next flush may span all keys, and RocksDB may
+  // start that merge at once.
   uint64_t LargestMerge() const;
+  // Whether level 0 outweighs all that it overlaps in several lower levels. Sorted writes, as in a
+  // restore, have that effect.
+  bool HasSortedWrites() const;
   // Returns keys at which to cut the merge's output, so that no piece overlaps much more than
   // `bytes` of the level below it.
   std::vector<std::string> CutsFor(const Merge& merge, uint64_t bytes) const;

@@ -24,18 +24,8 @@ Level0Policy::Shape ShapeOf(const Layout& layout) {
     shape.bytes += table.bytes;
   }
   shape.next_bytes = layout.BytesOf(layout.base_level);
+  shape.sorted = layout.HasSortedWrites();
   return shape;
-}
-
-// Sorted writes, as in a restore, lie beyond all but the last table of the lower levels.
-bool HasSortedWrites(const Layout& layout, uint64_t table_bytes) {
-  const std::string first = std::ranges::min_element(layout.levels[0], {}, &Table::first)->first;
-  const std::string last = std::ranges::max_element(layout.levels[0], {}, &Table::last)->last;
-  uint64_t overlap = 0;
-  for (size_t level = layout.base_level; level <= layout.last_level(); ++level) {
-    overlap += SumOf(layout.Overlapping(level, first, last), &Table::bytes);
-  }
-  return layout.base_level < layout.last_level() && overlap <= 2 * table_bytes;
 }
 
 std::string CompressionOption(std::vector<rocksdb::CompressionType> types, bool dense) {
@@ -67,6 +57,7 @@ int Level0Policy::Trigger(const Shape& shape, const DiskRoom& room, uint64_t rea
   // Reads have paid for the compaction. So they never cost more than twice the best choice.
   const uint64_t cost = std::max((shape.bytes + shape.next_bytes) / kBytesPerProbe, kFewestProbes);
   if (probes_ >= cost) return kAtOnce;
+  if (shape.sorted) return kMostFiles;  // the Reclaimer merges these files sooner
   // Enough files to be half as large as the next level.
   const uint64_t files = shape.next_bytes / 2 * static_cast<uint64_t>(shape.files) / shape.bytes;
   const int bounded = static_cast<int>(std::min<uint64_t>(files, kMostFiles));
@@ -79,7 +70,6 @@ Level0::Level0(rocksdb::DB& db, const rocksdb::Options& options, MeasureRoom roo
       may_compact_(!options.disable_auto_compactions),
       other_compactions_(static_cast<uint64_t>(options.max_background_compactions - 1) *
                          options.max_compaction_bytes),
-      table_bytes_(options.target_file_size_base),
       compressions_(options.compression_per_level),
       policy_(options.level0_file_num_compaction_trigger) {
   Adjust();
@@ -110,10 +100,8 @@ void Level0::Adjust() {
           (shape.bytes + shape.next_bytes > room.bytes / 2 ? kStepFiles : Level0Policy::kMostFiles);
   const uint64_t reads = reads_.load(std::memory_order_relaxed);
   const int trigger = policy_.Trigger(shape, room, reads - std::exchange(reads_counted_, reads));
-  // The base level gets the final compression while its tables lack the room to grow, and while
-  // they can move down unchanged.
-  const bool dense = most > room.bytes / 4 ||
-                     (layout.levels[0].empty() ? dense_ : HasSortedWrites(layout, table_bytes_));
+  // The base level gets the final compression while its tables lack the room to grow.
+  const bool dense = most > room.bytes / 4;
   if (trigger == trigger_ && automatic == automatic_ && dense == dense_) return;
   dense_ = dense;
   trigger_ = trigger;

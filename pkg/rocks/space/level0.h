@@ -29,6 +29,7 @@ class Level0Policy {
     int files = 0;            // of level 0, without those that are being compacted
     uint64_t bytes = 0;       // of these files
     uint64_t next_bytes = 0;  // of the level that they would be merged with
+    bool sorted = false;      // see Layout::HasSortedWrites
   };
 
   explicit Level0Policy(int usual_files) : usual_files_(usual_files) {}
@@ -70,7 +71,6 @@ class Level0 {
   const MeasureRoom room_;
   const bool may_compact_;
   const uint64_t other_compactions_;  // bytes of those that can run beside the largest
-  const uint64_t table_bytes_;
   const std::vector<rocksdb::CompressionType> compressions_;  // of level 0, the base, and the rest
   std::atomic<uint64_t> reads_ = 0;
 

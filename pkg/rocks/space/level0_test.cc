@@ -31,6 +31,11 @@ TEST_F(Level0PolicyTest, MoreFilesGatherOverALargerLevel) {
   EXPECT_EQ(Trigger(3, 5000), Level0Policy::kMostFiles);
 }
 
+TEST_F(Level0PolicyTest, SortedWritesAreLeftToTheReclaimer) {
+  EXPECT_EQ(policy_.Trigger({.files = 3, .bytes = 30'000'000, .sorted = true}, {}, 0),
+            Level0Policy::kMostFiles);
+}
+
 TEST_F(Level0PolicyTest, RoomComesFirst) {
   EXPECT_EQ(Trigger(3, 5000, 0, {.pressure = DiskRoom::Pressure::kShort}), 8);
   EXPECT_EQ(Trigger(3, 5000, 0, {.bytes = 15'000'000'000}), 4);

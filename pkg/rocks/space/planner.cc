@@ -40,6 +40,21 @@ bool HasTooMuchDead(const Layout& layout, DiskRoom::Pressure pressure) {
                           kFewestDeadBytes);
 }
 
+// RocksDB would merge level 0 into the base level. That merge keeps the sequence numbers, because
+// the last level has an older system record. RocksDB then rewrites each table just to clear them.
+std::optional<Planner::Job> MergeSortedWrites(const Layout& layout, uint64_t base_bytes,
+                                              uint64_t room) {
+  const std::vector<Table>& files = layout.levels[0];
+  // RocksDB also starts its own merge when level 0 is as large as the base level may be.
+  const bool due =
+      std::ssize(files) >= Level0Policy::kUsualFiles || layout.BytesOf(0) >= base_bytes / 2;
+  if (!due || !layout.HasSortedWrites()) return std::nullopt;
+  // CompactFiles adds the overlapping tables, which at most double the size.
+  const Merge merge{.upper = files, .level = layout.last_level()};
+  if (merge.busy() || 2 * merge.room_needed() > room) return std::nullopt;
+  return Planner::Job{merge};
+}
+
 }  // namespace
 
 std::optional<Planner::Job> Planner::Fit(const Layout& layout, Merge merge, uint64_t room) const {
@@ -112,8 +127,8 @@ std::optional<Planner::Job> Planner::Next(const Layout& layout, const Situation&
 
 std::optional<Planner::Job> Planner::Choose(const Layout& layout, const Situation& situation,
                                             uint64_t room) {
-  std::optional<Job> job;
-  if (!situation.automatic) {
+  std::optional<Job> job = MergeSortedWrites(layout, sizes_.base_level, room / 4);
+  if (!job && !situation.automatic) {
     // These merges free little, so they leave half of the room to the writes that go on meanwhile.
     job = KeepShape(layout, room / 2);
     if (!job && HasTooManyFiles(layout)) job = KeepShape(layout, room);

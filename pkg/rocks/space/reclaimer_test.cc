@@ -114,19 +114,61 @@ class ReclaimerTest : public ::testing::Test {
   std::optional<Reclaimer> reclaimer_;
 };
 
-TEST_F(ReclaimerTest, SortedWritesCanMoveDownWithoutARewrite) {
+TEST_F(ReclaimerTest, SortedWritesReachTheLastLevelInOneMerge) {
   const std::string system(storage::SystemRecordKey());
+  Put(system, 10);
+  LoadMixed();
+  EXPECT_EQ(Layout::Of(*db_).levels.back().back().first, system);
+  for (size_t partition = 1; partition <= Level0Policy::kUsualFiles; ++partition) {
+    for (int i = 0; i < 20; ++i) Put(Key(i, partition), kSmall);
+    Put(system, 10);
+    ASSERT_TRUE(db_->Flush({}).ok());
+  }
+  ASSERT_TRUE(reclaimer_->Step());
+  const Layout layout = Layout::Of(*db_);
+  EXPECT_EQ(layout.BytesOf(layout.last_level()), layout.table_bytes());
+  // RocksDB would rewrite a table that still has sequence numbers.
+  for (const Table& table : layout.levels.back()) EXPECT_EQ(table.last_sequence, 0) << table.name;
+
+  Put(Key(1), kSmall);
+  Put(system, 10);
+  ASSERT_TRUE(db_->Flush({}).ok());
+  EXPECT_FALSE(Layout::Of(*db_).HasSortedWrites());
+}
+
+TEST_F(ReclaimerTest, SortedWritesTakeOlderRecordsOfTheLevelsBetweenAlong) {
+  LoadMixed();
+  Put(Key(0, 1), kSmall);
+  Put(Key(0, 9), kSmall);
+  ASSERT_TRUE(db_->Flush({}).ok());
+  const Layout before = Layout::Of(*db_);
+  const int base = static_cast<int>(before.base_level);
+  ASSERT_LT(before.base_level, before.last_level());
+  ASSERT_TRUE(db_->CompactFiles({}, {before.levels[0].at(0).name}, base).ok());
+  Delete(Key(0, 9));
+  for (size_t partition = 1; partition <= Level0Policy::kUsualFiles; ++partition) {
+    Put(Key(0, partition), 2 * kSmall);
+    ASSERT_TRUE(db_->Flush({}).ok());
+  }
+  ASSERT_TRUE(reclaimer_->Step());
+  const Layout after = Layout::Of(*db_);
+  EXPECT_EQ(after.BytesOf(after.last_level()), after.table_bytes());
+}
+
+TEST(LayoutTest, TheLargestMergeAllowsForAFlushThatSpansAllKeys) {
+  const Layout layout{.levels = {{{.level = 0, .first = "x", .last = "y", .bytes = 1}},
+                                 {{.level = 1, .first = "a", .last = "b", .bytes = 10},
+                                  {.level = 1, .first = "c", .last = "d", .bytes = 10}},
+                                 {}}};
+  EXPECT_EQ(layout.LargestMerge(), 21);
+}
+
+TEST_F(ReclaimerTest, TheBaseLevelGetsTheFinalCompressionWhileRoomIsShort) {
   const auto base_compresses_like_the_rest = [&] {
     const auto types = db_->GetOptions().compression_per_level;
     return types[1] == types[2];
   };
-  Put(system, 10);
   LoadMixed();
-  EXPECT_EQ(Layout::Of(*db_).levels.back().back().first, system);
-  Put(Key(1, /*partition=*/1), kSmall);
-  Put(system, 10);
-  Settle();
-  EXPECT_TRUE(base_compresses_like_the_rest());
   Put(Key(1), kSmall);
   Settle();
   EXPECT_FALSE(base_compresses_like_the_rest());
