@@ -121,6 +121,8 @@ std::optional<Planner::Job> Planner::Next(const Layout& layout, const Situation&
 
   std::optional<Job> job = Choose(layout, situation, situation.room.bytes);
   if (job || situation.room.pressure != DiskRoom::Pressure::kFull) return job;
+  // A checkpoint would keep the merge's input, so the reserve would not return.
+  if (situation.urgent_only) return std::nullopt;
   // The server refuses even deletions while its reserve is in use, but nothing else would help.
   return Choose(layout, situation, situation.room.with_reserve / 4 * 3);
 }

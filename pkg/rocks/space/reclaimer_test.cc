@@ -155,6 +155,19 @@ TEST_F(ReclaimerTest, SortedWritesTakeOlderRecordsOfTheLevelsBetweenAlong) {
   EXPECT_EQ(after.BytesOf(after.last_level()), after.table_bytes());
 }
 
+TEST(PlannerTest, TheReserveIsNotUsedBesideACheckpoint) {
+  const Layout layout{
+      .levels = {{{.level = 0, .first = "a", .last = "b", .bytes = 1000, .has_ranges = true}}, {}}};
+  Planner planner({.table = 1 << 20, .base_level = 1 << 20});
+  Planner::Situation situation{
+      .room = {.pressure = DiskRoom::Pressure::kFull, .bytes = 0, .with_reserve = 1 << 30},
+      .automatic = false,
+      .urgent_only = true};
+  EXPECT_FALSE(planner.Next(layout, situation));
+  situation.urgent_only = false;
+  EXPECT_TRUE(planner.Next(layout, situation));
+}
+
 TEST(LayoutTest, TheLargestMergeAllowsForAFlushThatSpansAllKeys) {
   const Layout layout{.levels = {{{.level = 0, .first = "x", .last = "y", .bytes = 1}},
                                  {{.level = 1, .first = "a", .last = "b", .bytes = 10},
