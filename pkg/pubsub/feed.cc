@@ -157,14 +157,14 @@ void Feed::NoteAwaited() {
   }
 }
 
-// An op across groups signals at the highest one. Other proxies may still reach that group, while
-// this one goes on reading the keys of the lower ones.
+// A cross-shard transaction signals at its home, which may be any of its groups. Other proxies may
+// still reach that group, while this one goes on reading the keys of the others.
 void Feed::RemindOfUnheardHomes() {
   const Clock::Duration now = clock_.Monotonic();
-  if (now < remind_at_) return;
-  bool has_lower = false;
+  auto serves = [](const auto& entry) { return entry.second.serves; };
+  if (now < remind_at_ || std::ranges::count_if(groups_, serves) < 2) return;
   for (const auto& [gid, group] : groups_) {
-    if (!group.serves || !std::exchange(has_lower, true)) continue;
+    if (!group.serves) continue;
     if (group.feed->upgrading() || !group.feed->LeaderlessFor(kGapPatience)) continue;
     remind_at_ = now + kGapPatience;
     return OnHappening(Listening());
@@ -175,8 +175,8 @@ void Feed::RemindOfUnheardHomes() {
 
 void Feed::Submit(const Ticket& ticket, uint64_t gid, pubsubpb::Request request) {
   if (IsBareFence(request)) return SubmitFence(ticket, gid);
-  // The publisher's next message may come from a script at another group.
-  request.set_fence(request.has_publish() && groups_.size() > 1);
+  // The publisher's next message may come from a script at another group. Signals have no order.
+  request.set_fence(request.has_publish() && !IsSignal(request) && groups_.size() > 1);
   size_t bytes = held_bytes_;
   for (const auto& [_, group] : groups_) bytes += group.feed->bytes();
   if (bytes > 0 && bytes + request.ByteSizeLong() > kMaxPublishingBytes) {
@@ -198,9 +198,10 @@ void Feed::SubmitFence(const Ticket& ticket, uint64_t gid) {
   FlushSoon();
 }
 
+// A leaving group gets nothing, because its publishers wait until it is quiet.
 bool Feed::PassOn(uint64_t gid, const Ticket& ticket, const pubsubpb::Request& request) {
   const auto next = std::find_if(groups_.upper_bound(gid), groups_.end(), [](const auto& entry) {
-    return entry.second.feed->has_leader() && !entry.second.left_at.has_value();
+    return entry.second.feed->has_leader() && !entry.second.leaving;
   });
   if (next == groups_.end()) return false;
   next->second.feed->Submit(ticket, request);

@@ -39,6 +39,7 @@ class Stream final : public BrokerLink {
     confirmed = std::max(confirmed, frame.confirmed());
     for (const pubsubpb::Request& request : frame.requests()) {
       requests.push_back(request.has_query() ? "query" : request.publish().payload());
+      fences += request.fence() ? 1 : 0;
     }
   }
 
@@ -72,6 +73,7 @@ class Stream final : public BrokerLink {
   std::vector<std::string> requests;
   uint64_t change = 0;
   uint64_t confirmed = 0;
+  int fences = 0;
   bool resumed = false;
 
  private:
@@ -229,9 +231,8 @@ TEST_F(FeedTest, AGroupWithoutALeaderIsNotWaitedForForLong) {
 
 class FeedHomeTest : public FeedTest {
  protected:
-  // Returns how often a receiver of signals is warned while only this group of two has a leader.
+  // Returns how often a receiver of signals is warned while only this group has a leader.
   ptrdiff_t WarningsWithOnly(uint64_t gid) {
-    SetGroups(2);
     feed_.Subscribe({}, std::make_shared<const std::vector<Change>>(
                             std::vector<Change>{{pubsubpb::SIGNAL, "s"}}));
     for (Clock::Duration passed{}; passed < 3 * kGapPatience + seconds(1); passed += seconds(1)) {
@@ -243,10 +244,19 @@ class FeedHomeTest : public FeedTest {
 };
 
 TEST_F(FeedHomeTest, WarnsAgainAndAgainWhileAPossibleHomeIsNotHeard) {
+  SetGroups(2);
   EXPECT_EQ(WarningsWithOnly(1), 3);
 }
 
-TEST_F(FeedHomeTest, TheLowestGroupSignalsForNoOther) { EXPECT_EQ(WarningsWithOnly(2), 0); }
+TEST_F(FeedHomeTest, TheLowestGroupMayBeAHomeToo) {
+  SetGroups(2);
+  EXPECT_EQ(WarningsWithOnly(2), 3);
+}
+
+TEST_F(FeedHomeTest, TheOnlyGroupWithSlotsSignalsForNoOther) {
+  SetGroups(1, catalog::Group::JOINED);
+  EXPECT_EQ(WarningsWithOnly(2), 0);
+}
 
 TEST_F(FeedTest, MessagesGoToThreadsThatSubscribeOnly) {
   To().Lead();
@@ -366,6 +376,17 @@ TEST_F(FeedTest, ASignalThatNobodyTakesTriesEachGroupOnce) {
     EXPECT_THAT(To(gid).requests, ElementsAre("s"));
   }
   EXPECT_THAT(thread_.Take(), ElementsAre("1: 0"));
+}
+
+TEST_F(FeedTest, ASignalNeedsNoFenceAndAvoidsALeavingGroup) {
+  SetGroups(1, catalog::Group::LEAVING);
+  for (const uint64_t gid : {1, 2}) To(gid).Lead();
+  Signal(1, "s");
+  To(1).Answer(0);
+  Publish(2, "m");
+  EXPECT_THAT(To(1).requests, ElementsAre("s", "m"));
+  EXPECT_EQ(To(1).fences, 1);
+  EXPECT_THAT(To(2).requests, IsEmpty());
 }
 
 TEST_F(FeedTest, NothingWaitsForEver) {

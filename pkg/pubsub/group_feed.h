@@ -38,7 +38,8 @@ class GroupFeed final : private BrokerLinkHandler {
     // What known() and upgrading() say is new.
     virtual void OnProgress() = 0;
     virtual void OnHappening(Happening happening) = 0;
-    // Gives a request to the lowest group above `gid` that has a leader. False: there is none.
+    // Gives a request to the lowest group above `gid` that stays and has a leader. False: there is
+    // none.
     virtual bool PassOn(uint64_t gid, const Ticket& ticket, const pubsubpb::Request& request) = 0;
   };
   // All outlive it.
