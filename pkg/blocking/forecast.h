@@ -13,6 +13,8 @@ class Forecast {
   bool busy() const { return busy_; }
   // A signal has announced an element, and no pop has been sent for it.
   bool announced() const { return announced_; }
+  // The last probe cost more than it saved.
+  bool costly() const { return costly_; }
 
   // Pops follow a push for all its elements, so its signal will announce nothing.
   void NoteFollowedPush() { ++spent_signals_; }
@@ -26,11 +28,17 @@ class Forecast {
   void NotePopSent() { announced_ = false; }
   void NoteEmpty() { busy_ = false; }
   // A push to a list with elements sends no signal, so the count may be why the guess was wrong.
-  void NoteProbeFoundElements() { *this = {}; }
+  void NoteProbeFoundElements() {
+    busy_ = true;
+    announced_ = false;
+    spent_signals_ = 0;
+  }
+  void NoteProbeCost(bool costly) { costly_ = costly; }
 
  private:
   bool busy_ = true;
   bool announced_ = false;
+  bool costly_ = false;
   size_t spent_signals_ = 0;
 };
 

@@ -130,4 +130,10 @@ Finding ReadProbeOfStreams(const Request& request, bool with_consumer, std::stri
   return Finding::kEmpty;
 }
 
+bool ShowsElements(const Request& request, std::string_view reply) {
+  if (!redis::ReadsStreams(request.command())) return ReadProbeOfKeys(reply) == Finding::kElements;
+  return ReadProbeOfStreams(request, /*with_consumer=*/false, reply) == Finding::kElements ||
+         ReadProbeOfStreams(request, /*with_consumer=*/true, reply) == Finding::kElements;
+}
+
 }  // namespace kdb::blocking

@@ -37,4 +37,7 @@ Finding ReadProbeOfKeys(std::string_view reply);
 std::vector<routing::QueuedCommand> ProbeOfStreams(const Request& request, bool with_consumer);
 Finding ReadProbeOfStreams(const Request& request, bool with_consumer, std::string_view reply);
 
+// Reads the reply to any form of the request's probe.
+bool ShowsElements(const Request& request, std::string_view reply);
+
 }  // namespace kdb::blocking

@@ -151,6 +151,16 @@ TEST_F(PushesTest, ADrainPutsBackThePopOfAClientThatHasLeft) {
   EXPECT_THAT(Sent(), ElementsAre("lpush q job"));
 }
 
+TEST_F(PushesTest, AProxyWithoutRivalsReportsAKeyOnlyOnce) {
+  for (uint64_t client = 1; client <= 20; ++client) {
+    Sleep(client, "blpop q 0");
+    Pushed({"lpush q job"});
+    Signal("q");
+    Answer(kJob);
+  }
+  EXPECT_EQ(reports_, 1);
+}
+
 TEST_F(PushesTest, NothingFollowsAfterTheStop) {
   Sleep(1, "blpop q 0");
   waiters_.Stop();

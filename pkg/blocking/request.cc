@@ -9,6 +9,7 @@
 #include "pkg/redis/databases.h"
 #include "pkg/redis/stream_read.h"
 #include "pkg/resp/reply_reader.h"
+#include "pkg/shard/database.h"
 
 namespace kdb::blocking {
 namespace {
@@ -69,6 +70,18 @@ void Request::ReadStreamOptions(redis::ArgSpan args) {
   } else {
     needs_cursors_ = std::ranges::any_of(read->ids, [](std::string_view id) { return id == "$"; });
   }
+}
+
+uint64_t Request::OwnerOf(const Shards& shards, size_t number) const {
+  return number < named_keys_ ? shards.OwnerOf(shard::SlotOf(key(number), mode_.database)) : 0;
+}
+
+bool Request::SpansGroups(const Shards& shards) const {
+  if (redis::PopsKeysApart(command_)) return false;
+  for (size_t number = 1; number < named_keys_; ++number) {
+    if (OwnerOf(shards, number) != OwnerOf(shards, 0)) return true;
+  }
+  return false;
 }
 
 std::vector<Request::QueueId> Request::Queues() const {

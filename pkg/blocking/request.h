@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "pkg/base/clock.h"
+#include "pkg/blocking/shards.h"
 #include "pkg/redis/command.h"
 #include "pkg/redis/parse.h"
 #include "pkg/routing/router.h"
@@ -30,6 +31,10 @@ class Request {
   std::string_view key(size_t number) const { return args_[first_key_ + number]; }
   // These keys and the destination of a move, which key() gives after them.
   size_t named_keys() const { return named_keys_; }
+  // The group that owns a named key; 0 for any other number.
+  uint64_t OwnerOf(const Shards& shards, size_t number) const;
+  // Whether a try is one op that needs several groups, like BLMOVE's.
+  bool SpansGroups(const Shards& shards) const;
   // The queues that it waits in: one for each key in order, then for XREADGROUP one for flushes.
   struct QueueId {
     // It begins with the signal that a leader sends. Each consumer group has a name of its own.
@@ -81,6 +86,10 @@ class Request {
 
 // Whether the command may wait for elements.
 bool MayBlock(const redis::Command& command, redis::ArgSpan args);
+
+inline std::vector<std::string_view> Views(const std::vector<std::string>& args) {
+  return {args.begin(), args.end()};
+}
 
 // The signal at the start of a queue's name.
 inline std::string SignalOf(const std::string& queue_name) {

@@ -3,9 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <chrono>
+#include <map>
 
 #include "pkg/base/mutant.h"
-#include "pkg/blocking/probes.h"
+#include "pkg/blocking/pushes.h"
 #include "pkg/resp/reply_writer.h"
 
 namespace kdb::blocking {
@@ -15,127 +17,91 @@ namespace {
 constexpr std::chrono::milliseconds kLongestTimeout = std::chrono::years(100);
 // Timers cannot be cancelled, so none is set further ahead.
 constexpr std::chrono::seconds kLongestTimer{1};
-constexpr uint64_t kWantsOutcome = 1;  // a ticket's client
+constexpr std::chrono::milliseconds kPauseAfterTimeout{100};
+// Tries fail at once then, and each may cost the client's other groups a log entry.
+constexpr std::chrono::milliseconds kPauseDuringRescue{500};
 
 Clock::Duration DeadlineOf(const Request& request, const Clock& clock) {
   const std::chrono::milliseconds timeout{request.timeout_ms()};
-  if (timeout.count() == 0) return Clock::Duration::max();
+  if (timeout.count() == 0) return kNever;
   return clock.Monotonic() + std::min(timeout, kLongestTimeout);
 }
 
 }  // namespace
 
 Waiters::Waiters(const Parts& parts)
-    : parts_(parts),
-      blocked_gauge_(parts.metrics.AddGauge("kdb_proxy_blocked_clients",
-                                            "Clients in BLPOP or another blocking command")),
-      put_back_(parts.metrics.AddCounter("kdb_proxy_put_back_total",
-                                         "Pops that were undone because their client had left")),
-      put_back_failures_(parts.metrics.AddCounter(
-          "kdb_proxy_put_back_failures_total",
-          "Pops that could not be undone after their client had left; their elements may be lost")),
-      self_(std::make_shared<Waiters*>(this)) {}
+    : executor_(parts.executor),
+      clock_(parts.clock),
+      self_(std::make_shared<Waiters*>(this)),
+      census_(parts.metrics),
+      put_backs_(parts.shards, parts.clock, parts.metrics),
+      queues_(parts.uplink, parts.receiver, parts.proxy),
+      tries_({parts.shards, parts.submit_transaction}, parts.clock, queues_,
+             [this](TryRef attempt) { return ReplyTo(std::move(attempt)); }) {}
 
 void Waiters::Stop() {
+  put_backs_.Stop();
   MutexLock lock(mu_);
   *self_ = nullptr;
   waiters_.clear();
 }
 
-Task Waiters::Guarded(Task work) {
-  return [self = self_, work = std::move(work)]() mutable {
-    if (*self == nullptr) return;
-    MutexLock lock((*self)->mu_);
-    work();
-  };
-}
+// --- Clients.
 
 void Waiters::Block(uint64_t client, RequestRef request, Done done) {
   MutexLock lock(mu_);
   if (*self_ == nullptr) return;
-  const bool waits = request->waits() && DeadlineOf(*request, parts_.clock) <= last_deadline_;
+  const bool waits = request->waits() && DeadlineOf(*request, clock_) <= last_deadline_;
   if (waits && places_ + request->keys() > kMaxAwaitedKeys) {
     return done(fmt::format("-ERR the clients of this proxy would wait for more than {} keys; "
                             "nothing was executed. Wait for fewer keys, or add proxies\r\n",
                             kMaxAwaitedKeys),
-                parts_.clock.Monotonic());
+                clock_.Monotonic());
   }
-  Waiter& waiter =
-      waiters_.emplace(client, Waiter{client, std::move(request), std::move(done)}).first->second;
+  Waiter& waiter = waiters_[client];
+  waiter.client = client;
+  waiter.count = request->count();
+  waiter.request = std::move(request);
+  waiter.done = std::move(done);
   if (!waits) {
     waiter.ending = waiter.request->waits() ? Ending::kDismissed : Ending::kNull;
-    return StartTry(waiter, nullptr);
+    return tries_.Start(waiter);
   }
-  Enter(waiter);
-  // A newcomer lets older clients have their turn first.
-  for (const Place& place : waiter.places) {
-    if (!place.queue->ready || !WouldPass(waiter, *place.queue)) continue;
-    if (BeginsHealthy(waiter, *place.queue)) continue;
-    place.queue->has_untried = true;
-    return Pump(*place.queue);
-  }
-  if (!AwaitsRecheck(waiter)) StartTry(waiter, nullptr);
+  EnterLocked(waiter);
+  tries_.Admit(waiter);
+  SettleLocked();
 }
 
-void Waiters::Enter(Waiter& waiter) {
-  const std::vector<Request::QueueId> ids = waiter.request->Queues();
+void Waiters::EnterLocked(Waiter& waiter) {
+  const Request& request = *waiter.request;
+  waiter.claim = queues_.NewClaim(clock_.Monotonic());
+  const std::vector<Request::QueueId> ids = request.Queues();
   for (size_t key = 0; key < ids.size(); ++key) {
-    const auto& [name, wakes_all] = ids[key];
-    const bool of_key = key < waiter.request->keys();
-    Queue& queue = queues_.try_emplace(name, Queue{name, wakes_all, of_key}).first->second;
-    if (!queue.waiters.empty() && queue.waiters.back() == &waiter) continue;  // named twice
-    waiter.places.push_back({&queue, queue.waiters.insert(queue.waiters.end(), &waiter), key});
-    ++queue.asleep;
-    if (queue.waiters.size() == 1) CountKey(queue);
+    Queue& queue = queues_.Open(ids[key].name, ids[key].wakes_all);
+    if (queue.state.size() > 0 && &queue.state.youngest() == &waiter) continue;  // named twice
+    waiter.places.push_back({&queue, queue.state.Join(waiter), key});
+    if (queue.state.size() == 1 && key < request.keys()) census_.CountKey(queue);
+    queues_.NoteChange(queue);
   }
   places_ += waiter.places.size();
-  Count(waiter, !waiter.request->needs_cursors());
-  waiter.deadline = DeadlineOf(*waiter.request, parts_.clock);
-  if (waiter.deadline == Clock::Duration::max()) return;
-  deadlines_.emplace(waiter.deadline, waiter.client);
-  Arm();
+  census_.CountClient(request, /*blocked=*/true);
+  waiter.deadline = DeadlineOf(request, clock_);
+  if (waiter.deadline != kNever) deadlines_.emplace(waiter.deadline, waiter.client);
 }
 
-void Waiters::Count(Waiter& waiter, bool blocked) {
-  if (std::exchange(waiter.counted, blocked) == blocked) return;
-  auto step = [blocked](std::atomic<size_t>& count) { return blocked ? ++count : --count; };
-  if (waiter.request->timeout_ms() != 0) step(counts_.with_timeout);
-  blocked_gauge_.Set(static_cast<double>(step(counts_.clients)));
-}
-
-// A stream has one queue for XREAD, and one for each consumer group.
-void Waiters::CountKey(const Queue& queue) {
-  if (!queue.of_key) return;
-  const std::string signal = SignalOf(queue.name);
-  if (!queue.wakes_all) queue.waiters.empty() ? --BucketOf(signal) : ++BucketOf(signal);
-  KeyUse& use = key_uses_[signal];
-  auto step = [&queue](size_t& uses, std::atomic<size_t>& count) {
-    if (queue.waiters.empty()) {
-      if (--uses == 0) --count;
-    } else if (uses++ == 0) {
-      ++count;
-    }
-  };
-  step(use.queues, counts_.keys);
-  if (queue.name != signal) step(use.groups, counts_.group_keys);
-  if (use.queues == 0) key_uses_.erase(signal);
-}
-
-Waiters::Done Waiters::Remove(Waiter& waiter) {
-  EndTurn(waiter);
-  const auto node = waiters_.extract(waiter.client);  // keeps it alive until the end
+Waiters::Done Waiters::RemoveLocked(Waiter& waiter) {
+  tries_.Drop(waiter);
   deadlines_.erase({waiter.deadline, waiter.client});
   places_ -= waiter.places.size();
-  Count(waiter, false);
-  for (const Place& place : waiter.places) {
-    place.queue->waiters.erase(place.at);
-    if (waiter.current == nullptr) --place.queue->asleep;
-    if (place.queue->waiters.empty()) CountKey(*place.queue);
+  if (!waiter.places.empty()) census_.CountClient(*waiter.request, /*blocked=*/false);
+  const Clock::Duration now = clock_.Monotonic();
+  for (const auto& [queue, seat, key] : waiter.places) {
+    queue->state.Leave(seat);
+    queue->left_at = now;
+    if (queue->state.size() == 0 && key < waiter.request->keys()) census_.CountKey(*queue);
+    queues_.Touch(*queue);
   }
-  for (const Place& place : waiter.places) {
-    place.queue->waiters.empty() ? Rest(*place.queue) : Pump(*place.queue);
-  }
-  return std::move(waiter.done);
+  return std::move(waiters_.extract(waiter.client).mapped().done);
 }
 
 void Waiters::Cancel(uint64_t client) {
@@ -143,37 +109,42 @@ void Waiters::Cancel(uint64_t client) {
   const auto found = waiters_.find(client);
   if (found == waiters_.end()) return;
   if (found->second.current != nullptr) found->second.current->order.Withdraw();
-  Remove(found->second);
+  RemoveLocked(found->second);
+  SettleLocked();
 }
 
 bool Waiters::Unblock(uint64_t client, bool with_error) {
   MutexLock lock(mu_);
-  return End(client, with_error ? Ending::kError : Ending::kNull);
+  if (!EndLocked(client, with_error ? Ending::kError : Ending::kNull)) return false;
+  SettleLocked();
+  return true;
 }
 
 void Waiters::Drain(Clock::Duration until) {
   MutexLock lock(mu_);
+  if (*self_ == nullptr) return;
   last_deadline_ = until;
   std::vector<uint64_t> clients;
   for (const auto& [client, waiter] : waiters_) {
     if (waiter.deadline > until) clients.push_back(client);
   }
   std::ranges::sort(clients);
-  for (const uint64_t client : clients) End(client, Ending::kDismissed);
+  for (const uint64_t client : clients) EndLocked(client, Ending::kDismissed);
+  SettleLocked();
 }
 
 // Null says that the keys were empty. So it needs a try that found them so, and none in doubt.
-bool Waiters::End(uint64_t client, Ending ending) {
+bool Waiters::EndLocked(uint64_t client, Ending ending) {
   const auto found = waiters_.find(client);
   if (found == waiters_.end() || found->second.ending != Ending::kNotYet) return false;
   Waiter& waiter = found->second;
   waiter.ending = ending;
   if (waiter.current != nullptr) return true;
-  waiter.found_empty ? AnswerEmpty(waiter) : StartTry(waiter, nullptr);
+  waiter.found_empty ? AnswerEmptyLocked(waiter) : tries_.Start(waiter);
   return true;
 }
 
-void Waiters::AnswerEmpty(Waiter& waiter) {
+void Waiters::AnswerEmptyLocked(Waiter& waiter) {
   std::string reply;
   resp::ReplyWriter writer(waiter.request->mode().version, reply);
   if (waiter.ending == Ending::kError) {
@@ -181,189 +152,137 @@ void Waiters::AnswerEmpty(Waiter& waiter) {
   } else if (waiter.ending != Ending::kDismissed) {
     writer.NullArray();
   }
-  Remove(waiter)(std::move(reply), parts_.clock.Monotonic());
+  RemoveLocked(waiter)(std::move(reply), clock_.Monotonic());
 }
 
-// --- Signals.
+// --- Pushes and signals.
 
-// Elements may come before the leaders know of a key. So the confirmation counts as a signal.
-void Waiters::Register(Waiter& waiter) {
-  std::vector<pubsub::Change> names;
-  for (const Place& place : waiter.places) {
-    if (!std::exchange(place.queue->registered, true))
-      names.push_back({pubsubpb::SIGNAL, SignalOf(place.queue->name)});
-  }
-  if (names.empty()) return;
-  const auto changes = std::make_shared<const std::vector<pubsub::Change>>(std::move(names));
-  registering_.emplace(++last_ticket_, changes);
-  parts_.uplink.Subscribe({parts_.receiver, kWantsOutcome, last_ticket_}, changes);
+void Waiters::Follow(const routing::ShardOp& op, const Sender& sender) {
+  if (blocked() == 0) return;
+  std::vector<Push> pushes;
+  std::map<std::string, size_t> positions;  // several pushes to a list give one signal
+  ForEachPush(op, [&](Push push) {
+    if (!census_.MayAwait(push.signal)) return;
+    const auto [position, is_new] = positions.try_emplace(push.signal, pushes.size());
+    if (is_new) return pushes.push_back(std::move(push));
+    pushes[position->second].elements += push.elements;
+    pushes[position->second].conditional |= push.conditional;
+  });
+  if (pushes.empty()) return;
+  MutexLock lock(mu_);
+  if (*self_ == nullptr) return;
+  const bool was_posted = queues_.has_touched();
+  tries_.Follow(std::move(pushes), sender);
+  // Queues decide only on the executor, because their tries use its router.
+  if (!was_posted && queues_.has_touched()) executor_.Post(Guarded([] {}));
 }
 
 void Waiters::Deliver(std::vector<pubsub::Happening> happenings) {
-  std::erase_if(happenings, [](const pubsub::Happening& happening) {
-    const auto* message = std::get_if<pubsub::MessageRef>(&happening);
-    return message != nullptr && (*message)->kind() != pubsubpb::SIGNAL;
-  });
+  std::erase_if(happenings, [](const auto& happening) { return !Queues::Concerns(happening); });
   if (happenings.empty()) return;
   auto take = [this, happenings = std::move(happenings)]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
-    for (const pubsub::Happening& happening : happenings) Take(happening);
+    for (const pubsub::Happening& happening : happenings) {
+      queues_.Take(happening, clock_.Monotonic());
+      SettleLocked();
+    }
   };
-  parts_.executor.Post(Guarded(std::move(take)));
+  executor_.Post(Guarded(std::move(take)));
 }
 
-void Waiters::Take(const pubsub::Happening& happening) {
-  if (const auto* message = std::get_if<pubsub::MessageRef>(&happening)) {
-    ForEachQueue((*message)->channel(), [this](Queue& queue) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
-      queue.forecast.NoteSignal() ? Signal(queue) : RecheckLater(queue);
+// --- Replies.
+
+// The reply may come at once or on another thread, so it is posted. The task takes the try along,
+// because only the waiters' thread may free its handle.
+routing::ReplyDone Waiters::ReplyTo(TryRef attempt) {
+  return [self = self_, &executor = executor_,
+          attempt = std::move(attempt)](routing::Reply reply) mutable {
+    executor.Post([self, attempt = std::move(attempt), reply = std::move(reply)]() mutable {
+      if (*self != nullptr) (*self)->OnReply(attempt, std::move(reply));
     });
-  } else if (const auto* outcome = std::get_if<pubsub::Outcome>(&happening)) {
-    const auto confirmed = registering_.extract(outcome->ticket.number);
-    if (confirmed.empty() || KDB_MUTANT(no_try_after_registering)) return;
-    for (const pubsub::Change& change : *confirmed.mapped()) {
-      ForEachQueue(change.name,
-                   [this](Queue& queue) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) { Signal(queue); });
-    }
-  } else {  // any signal may have been lost
-    for (auto& [name, queue] : queues_) Signal(queue);
-  }
-}
-
-void Waiters::ForEachQueue(const std::string& signal, absl::FunctionRef<void(Queue&)> visit) {
-  for (auto at = queues_.lower_bound(signal); at != queues_.end() && at->first.starts_with(signal);
-       ++at) {
-    visit(at->second);
-  }
-}
-
-// This only starts tries, so no queue or waiter goes away meanwhile.
-void Waiters::Signal(Queue& queue) {
-  ++queue.signals;
-  if (!queue.wakes_all) {
-    queue.ready = true;
-    return Pump(queue);
-  }
-  for (Waiter* waiter : queue.waiters) {
-    if (queue.asleep == 0) return;
-    if (waiter->current == nullptr) StartTry(*waiter, nullptr);
-  }
-}
-
-void Waiters::RecheckLater(Queue& queue) {
-  if (std::exchange(queue.rechecks, true)) return;
-  auto recheck = [this, name = queue.name]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
-    const auto found = queues_.find(name);
-    if (found == queues_.end()) return;
-    found->second.rechecks = false;
-    found->second.has_untried = true;
-    Signal(found->second);
   };
-  parts_.executor.PostAfter(kRecheckAfter, Guarded(std::move(recheck)));
 }
 
-// Older clients sleep at all its keys, so no element there is for it. With keys of several groups,
-// it needs a try before its pop can follow a push.
-bool Waiters::AwaitsRecheck(const Waiter& waiter) const {
-  bool rechecks = false;
-  for (const Place& place : waiter.places) {
-    const Queue& queue = *place.queue;
-    if (!queue.of_key) continue;
-    if (queue.asleep == 1 || OwnerOf(waiter, place.key) != OwnerOf(waiter, 0)) return false;
-    rechecks |= queue.rechecks;
-  }
-  return rechecks && HasProbe(*waiter.request);
-}
-
-// While the key may have elements, the oldest clients try, in batches that double.
-void Waiters::Pump(Queue& queue) {
-  if (!queue.ready) {
-    queue.batch = 1;
-    queue.unclaimed = 0;
-    if (!std::exchange(queue.has_untried, false)) return;
-    for (Waiter* waiter : queue.waiters) {
-      if (waiter->current == nullptr && !waiter->found_empty) StartTry(*waiter, nullptr);
-    }
-    return;
-  }
-  if (queue.turns > 0) return;
-  // A further pop would be in doubt and defer more pushes, and under load that would never end.
-  const bool claims = queue.unclaimed > 0;
-  const size_t batch = claims ? queue.unclaimed : queue.batch;
-  for (Waiter* waiter : queue.waiters) {
-    if (queue.turns == batch || queue.asleep == 0) return;
-    if (claims && queue.unclaimed == 0 && queue.turns > 0) return;
-    if (waiter->current == nullptr) {
-      StartTry(*waiter, BeginsStalled(*waiter, queue) ? nullptr : &queue);
-    } else if (const Clock::Duration hold = HoldOf(*waiter); hold > Clock::Duration::zero()) {
-      return PumpAfter(queue, hold);  // the end of that try pumps it sooner
+void Waiters::OnReply(const TryRef& attempt, routing::Reply reply) {
+  {
+    MutexLock lock(mu_);
+    Waiter* waiter = attempt->waiter;
+    const Tries::Result result = tries_.OnReply(*attempt, reply);
+    const bool fixed_ids = waiter != nullptr && waiter->request != attempt->request;
+    if (fixed_ids && !waiter->places.empty()) census_.CountClient(*waiter->request, true);
+    switch (result) {
+      case Tries::Result::kEmpty:
+        AnswerEmptyLocked(*waiter);
+        return SettleLocked();
+      case Tries::Result::kTimedOut:
+        OnTimeoutLocked(*waiter, std::move(reply));
+        return SettleLocked();
+      case Tries::Result::kAnswered:
+        RemoveLocked (*waiter)(std::move(reply.bytes), attempt->began);
+        return SettleLocked();
+      case Tries::Result::kPending:
+        return SettleLocked();
+      case Tries::Result::kUnwanted:
+        break;
     }
   }
+  if (!KDB_MUTANT(late_element_dropped)) PutBack(*attempt->request, reply.bytes);
 }
 
-void Waiters::PumpAfter(Queue& queue, Clock::Duration delay) {
-  if (std::exchange(queue.held, true)) return;
-  auto pump = [this, name = queue.name]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
-    const auto found = queues_.find(name);
-    if (found == queues_.end()) return;
-    found->second.held = false;
-    Pump(found->second);
+// Nothing was executed, so the client keeps trying.
+void Waiters::OnTimeoutLocked(Waiter& waiter, routing::Reply reply) {
+  if (waiter.ending != Ending::kNotYet) {
+    const Clock::Duration began = waiter.current->began;
+    if (waiter.found_empty || waiter.ending == Ending::kDismissed) return AnswerEmptyLocked(waiter);
+    return RemoveLocked(waiter)(std::move(reply.bytes), began);
+  }
+  const bool in_rescue = reply.kind == routing::ReplyKind::kAbandoned;
+  auto retry = [this, attempt = waiter.current]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+    if (attempt->waiter != nullptr) tries_.Repeat(*attempt->waiter);
   };
-  parts_.executor.PostAfter(delay, Guarded(std::move(pump)));
+  executor_.PostAfter(in_rescue ? kPauseDuringRescue : kPauseAfterTimeout,
+                      Guarded(std::move(retry)));
 }
 
-// --- Time.
+// --- The executor.
 
-// The queue has lost its last client.
-void Waiters::Rest(Queue& queue) {
-  if (!queue.registered) {
-    queues_.erase(std::string(queue.name));
-    return;
+Task Waiters::Guarded(Task work) {
+  return [self = self_, work = std::move(work)]() mutable {
+    Waiters* waiters = *self;
+    if (waiters == nullptr) return;
+    MutexLock lock(waiters->mu_);
+    work();
+    waiters->SettleLocked();
+  };
+}
+
+void Waiters::SettleLocked() {
+  const Clock::Duration now = clock_.Monotonic();
+  queues_.Settle(now, [this](Queue& queue)
+                          ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) { return tries_.Decide(queue); });
+  // The reports wait for the tasks that are ready, so that many changes share one message.
+  if (queues_.has_changes() && !std::exchange(reports_posted_, true)) {
+    executor_.Post(Guarded([this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+      reports_posted_ = false;
+      queues_.SendReports(clock_.Monotonic());
+    }));
   }
-  queue.unclaimed = 0;
-  queue.emptied = parts_.clock.Monotonic();
-  if (std::exchange(queue.lingers, true)) return;
-  lingering_.emplace_back(queue.emptied + kLinger, &queue);
-  Arm();
-}
-
-void Waiters::Arm() {
-  Clock::Duration due = Clock::Duration::max();
-  if (!deadlines_.empty()) due = deadlines_.begin()->first;
-  if (!lingering_.empty()) due = std::min(due, lingering_.front().first);
-  if (!turns_.empty()) due = std::min(due, turns_.front().first);
+  Clock::Duration due = std::min(queues_.next_due(), tries_.next_stall());
+  if (!deadlines_.empty()) due = std::min(due, deadlines_.begin()->first);
   if (due >= armed_) return;
-  const Clock::Duration now = parts_.clock.Monotonic();
   armed_ = std::clamp<Clock::Duration>(due, now, now + kLongestTimer);
   auto fire = [this, at = armed_]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
-    if (armed_ == at) OnTime();
+    if (armed_ == at) OnTimeLocked();
   };
-  parts_.executor.PostAfter(armed_ - now, Guarded(fire));
+  executor_.PostAfter(armed_ - now, Guarded(fire));
 }
 
-void Waiters::OnTime() {
-  armed_ = Clock::Duration::max();
-  const Clock::Duration now = parts_.clock.Monotonic();
+void Waiters::OnTimeLocked() {
+  armed_ = kNever;
+  const Clock::Duration now = clock_.Monotonic();
   while (!deadlines_.empty() && deadlines_.begin()->first <= now) {
-    End(deadlines_.extract(deadlines_.begin()).value().second, Ending::kNull);
+    EndLocked(deadlines_.extract(deadlines_.begin()).value().second, Ending::kNull);
   }
-  FindStalls(now);
-  std::vector<pubsub::Change> unused;
-  while (!lingering_.empty() && lingering_.front().first <= now) {
-    Queue& queue = *lingering_.front().second;
-    lingering_.pop_front();
-    if (!queue.waiters.empty()) {
-      queue.lingers = false;
-    } else if (queue.emptied + kLinger > now) {
-      lingering_.emplace_back(now + kLinger, &queue);
-    } else {
-      unused.push_back({pubsubpb::SIGNAL, SignalOf(queue.name), /*more=*/false});
-      queues_.erase(std::string(queue.name));
-    }
-  }
-  if (!unused.empty()) {
-    parts_.uplink.Subscribe({parts_.receiver},
-                            std::make_shared<const std::vector<pubsub::Change>>(std::move(unused)));
-  }
-  Arm();
+  tries_.FindStalls();
 }
 
 }  // namespace kdb::blocking

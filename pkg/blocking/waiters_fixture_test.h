@@ -23,7 +23,7 @@ inline constexpr char kJob[] = "*2\r\n$1\r\nq\r\n$3\r\njob\r\n";
 class WaitersTest : public ::testing::Test, Shards, pubsub::Uplink {
  protected:
   explicit WaitersTest(bool transactions = false)
-      : waiters_({*this, *this, 0, executor_, clock_, metrics_,
+      : waiters_({*this, *this, /*receiver=*/0, /*proxy=*/1, executor_, clock_, metrics_,
                   transactions ? Transactions() : nullptr}) {}
 
   void Block(uint64_t client, std::string_view line) {
@@ -105,7 +105,8 @@ class WaitersTest : public ::testing::Test, Shards, pubsub::Uplink {
   std::deque<std::pair<std::string, routing::ReplyDone>> sent_;
   std::vector<pubsub::Ticket> tickets_;
   bool shows_probes_ = false;  // false: each probe fails at once, so that its pop is sent
-  int interests_ = 0;
+  int interests_ = 0;          // in keys
+  int reports_ = 0;            // messages to other proxies
   std::map<uint64_t, std::string> replies_;
   Waiters waiters_;
 
@@ -132,10 +133,12 @@ class WaitersTest : public ::testing::Test, Shards, pubsub::Uplink {
   }
   uint64_t OwnerOf(shard::Slot slot) const override { return slot == shard::SlotOf("far") ? 2 : 1; }
   void Subscribe(const pubsub::Ticket& ticket, pubsub::Changes changes) override {
-    for (const pubsub::Change& change : *changes) interests_ += change.more ? 1 : -1;
+    for (const pubsub::Change& change : *changes) {
+      if (change.name != kReportsSignal) interests_ += change.more ? 1 : -1;
+    }
     if (ticket.client != 0) tickets_.push_back(ticket);
   }
-  void Submit(const pubsub::Ticket&, uint64_t, pubsubpb::Request) override { ADD_FAILURE(); }
+  void Submit(const pubsub::Ticket&, uint64_t, pubsubpb::Request) override { ++reports_; }
 };
 
 }  // namespace kdb::blocking

@@ -84,7 +84,7 @@ IoThread::IoThread(const IoThreadOptions& options, IoShared& shared, uint64_t se
   function_keeper_.emplace(*router_);
   // The uplink knows them as one more receiver, after those of all threads.
   waiters_ = std::make_unique<blocking::Waiters>(blocking::Waiters::Parts{
-      shards_, shared.pubsub, static_cast<size_t>(options.threads), executor_, clock(),
+      shards_, shared.pubsub, static_cast<size_t>(options.threads), seed, executor_, clock(),
       shared.registry, blocking::TransactionsOf(*router_)});
 }
 

@@ -12,7 +12,8 @@ namespace kdb::sim {
 ProxyWaiters::ProxyWaiters(const Parts& parts)
     : parts_(parts),
       links_(parts.world, parts.endpoint, parts.executor, BrokerKind::kSignals),
-      waiters_({*this, *this, /*receiver=*/0, parts.executor, parts.clock, parts.metrics}),
+      waiters_({*this, *this, /*receiver=*/0, /*proxy=*/parts.world.loop.random().Next(),
+                parts.executor, parts.clock, parts.metrics}),
       feed_({.deadline = parts.world.scenario.router.deadline}, links_, parts.executor, parts.clock,
             Random(parts.world.loop.random().Next()), {&waiters_}) {}
 

@@ -1,0 +1,1 @@
+kdb_package(blocking_random PRECOMPILED network TEST_DEPS kdb_blocking kdb_kv kdb_testing kdb_testing_engine)
