@@ -558,7 +558,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, pod: stuck}
             exp_annotations:
-              summary: The group that stuck leads has slots locked by a stuck cross-shard transaction.
+              summary: The group that stuck leads has keys locked by a stuck cross-shard transaction.
               description: Commands on these slots time out. Check that the other groups have leaders.
               runbook_url: docs/alerts.md#kdbloanstuck
 

@@ -1,5 +1,5 @@
-"""Transfers between accounts of three groups go on while the home loses its majority, then a lender, then both. Each survivor was part
-of the last majority, so it has every committed entry: each transfer must be whole and happen once, and no slot may stay lent."""
+"""Transfers between accounts of three groups go on while one group loses its majority, then another, then two at once. Each survivor was
+part of the last majority, so it has every committed entry: each transfer must be whole and happen once, and no lock may stay."""
 
 import concurrent.futures
 import threading
@@ -61,8 +61,8 @@ def rescues(test):
                 await_transfers(workers, tasks)
 
             lose(cluster, [3], [1], work)
-            [home] = lose(cluster, [1], [3], work)
-            lose(cluster, [2, home], [1, 1], work)
+            [rescued] = lose(cluster, [1], [3], work)
+            lose(cluster, [2, rescued], [1, 1], work)
         finally:
             stop.set()
         for task in tasks:

@@ -1,13 +1,18 @@
-// For tests: commands across two groups, step by step. Group 1 lends, and 2 is the home.
+// For tests: commands across two groups, step by step. With slot locks, group 1 lends, and 2 is the
+// home.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
+#include <deque>
 #include <string>
 #include <vector>
 
 #include "absl/strings/str_split.h"
 #include "pkg/backup/history_test.h"
 #include "pkg/backup/restore/fill.h"
+#include "pkg/kv/loans/lender.h"
+#include "pkg/kv/loans/test_round_test.h"
 #include "pkg/wire/loan.h"
 
 namespace kdb::backup {
@@ -87,6 +92,26 @@ class RoundsTest : public HistoryTest {
     Forget(attempt);
   }
 
+  // Returns a round that locks keys, and has sent nothing yet. Its transaction has these commands,
+  // each with one key.
+  kv::TestRound& KeyRound(uint64_t home, const std::vector<std::string>& lines) {
+    wire::Op op;
+    op.kind = wire::OpKind::kMulti;
+    for (const std::string& line : lines) {
+      wire::CommandArgs& args = op.commands.emplace_back();
+      for (const auto word : absl::StrSplit(line, ' ')) args.emplace_back(word.data(), word.size());
+      const shard::Slot slot = shard::SlotOf(args.at(1));
+      if (std::ranges::count(op.slots, slot) == 0) op.slots.push_back(slot);
+    }
+    auto owner = [](shard::Slot slot) -> uint64_t { return slot < shard::kSlots / 2 ? 1 : 2; };
+    auto send = [this](uint64_t gid, const wire::Op& sent) {
+      if (!wire::IsLoanOp(sent, wire::kFetchCommand)) return SendLoanOp(gid, sent.commands[0]);
+      return kv::Fetch(gid, *cluster_.group(gid).engine, sent.commands[0][1]).value();
+    };
+    const wire::LoanId id{.home = home, .deadline_ms = Now() + 30'000, .high = ++attempts_};
+    return key_rounds_.emplace_back(id, std::vector{op}, owner, send).LockKeys();
+  }
+
   // Unlike Pass, it writes nothing.
   absl::Status MarkAfter(int64_t ms) {
     clock_.Advance(std::chrono::milliseconds(ms));
@@ -112,6 +137,7 @@ class RoundsTest : public HistoryTest {
   const std::string home_ = KeyIn(2);
   const shard::Slot lent_slot_ = shard::SlotOf(lent_);
   uint64_t attempts_ = 0;
+  std::deque<kv::TestRound> key_rounds_;
   int holds_ = 0;
 };
 

@@ -46,5 +46,9 @@ inline constexpr uint32_t kLimitLevel = 13;
 inline constexpr uint32_t kThrottleLevel = 14;
 // A hash check covers a range of keys.
 inline constexpr uint32_t kHashRangeLevel = 14;
+// A cross-shard transaction can lock single keys, and can run at any of its groups.
+inline constexpr uint32_t kKeyLockLevel = 14;
+// Lenders select names by a whole pattern.
+inline constexpr uint32_t kPatternLevel = 14;
 
 }  // namespace kdb

@@ -13,6 +13,8 @@ namespace kdb::exec {
 
 inline constexpr int64_t kBytesReadPerStep = 16;
 inline constexpr int64_t kStepsPerKeyMatched = 60;
+// A script's SCAN pays this much for each key that it visits.
+inline constexpr int64_t kStepsPerKeyScanned = 100;
 
 inline bool HasBudgets(const Environment& env) { return env.level >= kBudgetLevel; }
 

@@ -22,6 +22,7 @@
 #include "pkg/redis/command.h"
 #include "pkg/redis/databases.h"
 #include "pkg/resp/reply_writer.h"
+#include "pkg/shard/key_set.h"
 #include "pkg/shard/slot.h"
 #include "pkg/storage/engine.h"
 #include "pkg/storage/overlay.h"
@@ -91,6 +92,8 @@ struct Usage {
 struct Borrowing {
   uint64_t random_seed = 0;    // the same in every run of an op, unlike rev
   Lenders* lenders = nullptr;  // null if the group or the proxy is below kOrderLevel
+  // Set if only keys are borrowed. Their owner creates values in the same slots meanwhile.
+  std::optional<absl::FunctionRef<uint64_t(shard::Slot)>> new_generation = {};
 };
 
 // A reader of borrowed records returns this for one that it lacks. The command then replies null,
@@ -113,6 +116,7 @@ struct Environment {
   SlotSet frozen = {};
   // Owned slots that are lent to another group. Scripts wait for them too, and expiry skips them.
   SlotSet lent = {};
+  const shard::KeySet* locked = nullptr;  // the same for single keys; nullptr: there are none
   // For writes: the databases with a limit. Commands read no record to learn that there is none.
   redis::DatabaseSet limited = {};
   Borrowing* borrowing = nullptr;
@@ -167,6 +171,23 @@ struct Environment {
   std::optional<absl::FunctionRef<bool()>> is_late = {};
   PagePool pages = {};
 };
+
+// Whether a cross-shard transaction has locked the key alone. `slot` is the key's.
+inline bool IsLocked(const Environment& env, std::string_view key, uint8_t database,
+                     shard::Slot slot) {
+  return env.locked != nullptr && database == 0 && env.locked->contains(key, slot);
+}
+
+// Whether a command that needs all keys of the database in this slot has to wait for a lock.
+inline bool HasLock(const Environment& env, shard::Slot slot, uint8_t database) {
+  return env.lent[slot] || (env.locked != nullptr && database == 0 && env.locked->slots()[slot]);
+}
+
+// Returns a generation that no other value of the slot has ever had.
+inline uint64_t NewGeneration(const Environment& env, shard::Slot slot) {
+  const bool reserved = env.borrowing != nullptr && env.borrowing->new_generation;
+  return reserved ? (*env.borrowing->new_generation)(slot) : ++*env.rev;
+}
 
 // Runs one resolved command (redis::Resolve) and appends exactly one reply to `reply`. Errors of
 // the command are RESP errors in the reply; a non-OK status is the engine's, and nothing may be

@@ -11,6 +11,12 @@
 
 namespace kdb::exec {
 
+// Selects the keys that match a pattern.
+struct NameFilter {
+  std::string_view prefix = {};  // all matching keys begin with it
+  std::string_view pattern = "*";
+};
+
 // A function that returns false has noted misses. Nothing of the run is kept then, and the command
 // may make up its reply. An error ends the run. Not thread-safe.
 class Lenders {
@@ -21,12 +27,12 @@ class Lenders {
   virtual bool IsBorrowed(shard::Slot slot) const = 0;
   // Whether the counts of these slots are known.
   virtual absl::StatusOr<bool> NeedCounts(shard::SlotSpan slots) = 0;
-  // The same, and whether iterators show all keys there that begin with `prefix`. An iterator of a
+  // The same, and whether iterators show all keys there that pass the filter. An iterator of a
   // run must stay within the heads or the scan index of one partition.
   virtual absl::StatusOr<bool> NeedNames(shard::SlotSpan slots, uint8_t database,
-                                         std::string_view prefix) = 0;
+                                         const NameFilter& names) = 0;
   // For a scan that has missed the names in `partition`: also asks for some of the next slots.
-  virtual void ScanAhead(Partition partition, std::string_view prefix) = 0;
+  virtual void ScanAhead(Partition partition, const NameFilter& names) = 0;
   // While this is on, a head may come without its value and its rev.
   virtual void AllowStubs(bool allowed) = 0;
 };

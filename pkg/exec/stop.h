@@ -16,14 +16,14 @@ struct Stop {
     kFull,       // it may grow a database that is full, and its reply is the error
     kElsewhere,  // it needs a slot that it cannot use here; the reply is for a proxy without rounds
     // After the following causes, the reply means nothing.
-    kFrozen,    // it needs a slot that is frozen or lent, or must wait for room in its database
+    kFrozen,    // it needs a frozen slot or meets a lock, or must wait for room in its database
     kCopied,    // it would change a key that is being copied
     kDeferred,  // a script lacks its text, the subscribers or the log
     kLate,      // nobody waits for this read any more
   };
 
   Cause cause = Cause::kNone;
-  std::optional<shard::Slot> slot = {};  // for kFrozen, if the slot is lent
+  std::optional<shard::Slot> slot = {};  // for kFrozen, if the slot or its key is locked
   // A reply has become an error for its size. This is no cause, because a script may go on.
   bool reply_too_large = false;
 

@@ -8,8 +8,8 @@ namespace {
 constexpr std::array<const char*, kBatchCodes> kBatchNames = {
     "executed", "gap", "expired", "busy", "not_leader", "trimmed", "malformed", "disk_full"};
 constexpr std::array<const char*, kResultCodes> kResultNames = {
-    "reply",    "moved",     "not_owner",  "frozen", "late",  "by_index", "failed",
-    "deferred", "published", "unfinished", "held",   "needs", "throttled"};
+    "reply",    "moved",     "not_owner",  "frozen", "late",  "by_index",  "failed",
+    "deferred", "published", "unfinished", "held",   "needs", "throttled", "locked"};
 
 template <size_t N>
 std::array<obs::Counter*, N> ByCode(obs::Registry& registry, const std::string& name,

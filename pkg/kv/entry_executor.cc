@@ -216,6 +216,7 @@ absl::Status EntryExecutor::RunOps(const wire::Batch& batch, exec::Environment& 
                    .session = batch.header.session});
   runner.MeasureWith(parts_.load);
   if (batch.header.may_borrow) runner.AllowBorrowing();
+  if (batch.header.may_throttle) runner.AllowLocked();
   const size_t limit = parts_.rules.max_batch_reply_bytes;
   bool began = false;  // the first op that could be deferred always runs
   int64_t most_steps = 0;
@@ -293,7 +294,10 @@ absl::StatusOr<Payload> EntryExecutor::Expire(std::string_view body) {
   }
   exec::Environment env = NewEnvironment(budgeted ? SIZE_MAX : parts_.carried.op_memory);
   env.background = budgeted;
-  if (KDB_MUTANT(expiry_ignores_loan)) env.lent.reset();
+  if (KDB_MUTANT(expiry_ignores_loan)) {
+    env.lent.reset();
+    env.locked = nullptr;
+  }
   // The leader may have proposed the step before it applied the new level.
   size_t budget = step->budget_bytes != 0 ? step->budget_bytes : parts_.rules.batch_budget_bytes;
   if (KDB_MUTANT(expiry_step_uses_op_memory)) budget = parts_.carried.op_memory;
@@ -373,6 +377,7 @@ exec::Environment EntryExecutor::NewEnvironment(size_t max_op_bytes) {
           .hash_seed = parts_.group.hash_seed,
           .owned = state_.slots.ownership().owned,
           .lent = state_.ledger.lent(),
+          .locked = &state_.ledger.book().locked,
           .limited = state_.limited,
           .counts = state_.slots,
           .limits = parts_.rules.limits,

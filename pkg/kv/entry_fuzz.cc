@@ -93,6 +93,7 @@ class Replica {
   uint64_t applied() const { return state_->applied().index; }
   bool knows_steps() const { return state_->stats().apply_level >= kStepLevel; }
   bool knows_loans() const { return state_->stats().apply_level >= kLoanLevel; }
+  bool knows_key_locks() const { return state_->stats().apply_level >= kKeyLockLevel; }
   absl::Status Apply(std::span<const raftnode::CommittedEntry> entries,
                      std::vector<Payload>* results) {
     KDB_RETURN_IF_ERROR(state_->Apply(entries, results));
@@ -138,7 +139,7 @@ std::string FirstReply(std::string_view result) {
   return reply.results.empty() ? "" : std::string(reply.results[0].reply);
 }
 
-// The other group of rounds. It owns key "c", and is the home if its id is above kGid.
+// The other group of rounds. It owns key "c".
 class Peer {
  public:
   explicit Peer(uint64_t gid) : gid_(gid), replica_(gid) {
@@ -220,7 +221,7 @@ class Script {
         now_ms_ += int64_t{Byte()} << (step >> 3);
         return Add(EntryKind::kTick, "");
       case 3:
-        if (step >= 192) return Round();
+        if (step >= 192) return Round(step);
         if (step >= 64) return Move();
         return Add(EntryKind::kExpireKeys, "");
       case 4:
@@ -234,6 +235,7 @@ class Script {
         wire::BatchHeader header = NextHeader();
         header.may_step = (step & 32) != 0 && steady_.knows_steps();
         header.may_borrow = header.may_step && step % 8 == 7 && steady_.knows_loans();
+        header.may_throttle = header.may_borrow && (step & 16) == 0 && steady_.knows_key_locks();
         return Add(EntryKind::kStampedBatch,
                    EncodeBatchStamp(stamp) + Batch(header, /*may_defer=*/true));
     }
@@ -272,7 +274,8 @@ class Script {
   }
 
   // Runs ops with the peer's key. A round may end after any step, and leave its loans open.
-  void Round() {
+  // Three bits of `step` say whether it locks keys, waits for them, and runs at the lower group.
+  void Round(uint8_t step) {
     if (!steady_.knows_loans()) Add(EntryKind::kRaiseLevel, EncodeRaiseLevel(kApplyLevel));
     if (!peer_) peer_.emplace(Byte() % 2 == 0 ? kGid - 1 : kGid + 1);
     std::vector<wire::Op> ops;
@@ -280,10 +283,14 @@ class Script {
       const uint8_t which = Byte() % 16;
       ops.push_back(which < kAcrossGroups.size() ? OpOf(kAcrossGroups[which]) : Op());
     }
+    const bool by_keys = (step & 8) != 0;
+    const uint64_t home =
+        by_keys && (step & 32) != 0 ? std::min(kGid, peer_->gid()) : std::max(kGid, peer_->gid());
     TestRound round(
-        {std::max(kGid, peer_->gid()), now_ms_ + 1000, 0, ++rounds_}, ops,
+        {home, now_ms_ + 1000, 0, ++rounds_}, ops,
         [this](shard::Slot slot) { return slot == shard::SlotOf("c") ? peer_->gid() : kGid; },
         [this](uint64_t gid, const wire::Op& op) { return SendInRound(gid, op); });
+    if (by_keys) round.LockKeys(/*waits=*/(step & 16) != 0);
     round.run.claimant = {Byte(), now_ms_ + Byte()};
     if (Byte() == 255) return static_cast<void>(round.Borrow());
     round.Commit();

@@ -17,6 +17,7 @@
 #include "pkg/exec/scripting/script_runner.h"
 #include "pkg/exec/scripting/used_keys.h"
 #include "pkg/exec/steps.h"
+#include "pkg/kv/loans/op_keys.h"
 #include "pkg/kv/moves/importer.h"
 #include "pkg/kv/savepoint.h"
 #include "pkg/redis/command.h"
@@ -111,7 +112,7 @@ absl::Status OpRunner::Run(const wire::Op& op, size_t room, wire::BatchReplyBuil
   const std::string report = used ? used->Report() : std::string();
   result_.script_keys = report;
   if (result_.code != wire::ResultCode::kFrozen) result_.lent.reset();
-  if (scope_.ledger != nullptr && (result_.lent || scope_.ledger->any_claim())) KeepClaims(op);
+  if (scope_.ledger != nullptr) KeepClaims(op);
   if (!may_borrow_) result_.lent.reset();
   // Later ops of the session are on their way already, and must not overtake this one.
   if (wire::BlocksSlots(result_.code)) SetRefused(op, true);
@@ -131,16 +132,21 @@ absl::Status OpRunner::Run(const wire::Op& op, size_t room, wire::BatchReplyBuil
 
 // An op that only waits behind its session's earlier ops neither claims nor releases.
 void OpRunner::KeepClaims(const wire::Op& op) {
+  Ledger& ledger = *scope_.ledger;
+  const bool waits = result_.lent || result_.code == wire::ResultCode::kLocked;
+  // The next try of a read may be outside the log, and end no claim.
+  if (waits ? op.bounded_reply : !ledger.claims().any()) return;
+  const wire::Claimant claimant{scope_.session, op.not_after_ms > 0 ? op.not_after_ms : INT64_MAX};
   exec::SlotSet slots = ToSlotSet(op.slots).value_or(exec::SlotSet());
   if (result_.lent) {
-    if (op.bounded_reply) return;  // its next try may be outside the log, and end no claim
-    const int64_t deadline_ms = op.not_after_ms > 0 ? op.not_after_ms : INT64_MAX;
-    scope_.ledger->Claim({scope_.session, deadline_ms}, slots.set(*result_.lent), env_.now_ms,
-                         *env_.writer);
+    ledger.Claim(claimant, slots.set(*result_.lent), {}, env_.now_ms, *env_.writer);
+  } else if (waits) {
+    ledger.Claim(claimant, {}, KeysOf(op, env_.level).named, env_.now_ms, *env_.writer);
   } else if (result_.code != wire::ResultCode::kFrozen && !op.throttled &&
              !IgnoresLoans(op, env_.level)) {
     if (HasScript(op)) slots.set();
-    scope_.ledger->Release(scope_.session, slots, env_.now_ms, *env_.writer);
+    ledger.claims().Release(claimant.id, slots, KeysOf(op, env_.level).named, env_.now_ms,
+                            *env_.writer);
   }
 }
 
@@ -201,6 +207,7 @@ absl::Status OpRunner::Judge(const wire::Op& op, size_t room) {
 bool OpRunner::CheckSlots(const wire::Op& op) {
   claimed_.reset();
   bool waits = false;
+  std::optional<shard::Slot> with_lock;  // a lent slot takes precedence
   for (uint16_t slot : op.slots) {
     if (slot >= shard::kSlots) {
       Fail(op.resp_version, "ERR malformed op: no such slot");
@@ -211,17 +218,31 @@ bool OpRunner::CheckSlots(const wire::Op& op) {
       return false;
     }
     waits |= ownership_.frozen[slot] || (scope_.refused != nullptr && (*scope_.refused)[slot]);
-    if (env_.lent[slot]) result_.lent = slot;
+    if (env_.lent[slot] || (!with_lock && exec::HasLock(env_, slot, 0))) with_lock = slot;
     claimed_.set(slot);
   }
-  if (result_.lent) {
-    if (env_.writer == nullptr && KDB_MUTANT(read_ignores_loan)) result_.lent.reset();
-    if (env_.writer != nullptr && KDB_MUTANT(write_ignores_loan)) result_.lent.reset();
-    if (IgnoresLoans(op, env_.level)) result_.lent.reset();
-    waits |= result_.lent.has_value();
-  }
+  if (with_lock && !CheckLocks(op, *with_lock)) return false;
   if (waits) AnswerFrozen();
   return !waits;
+}
+
+// This also judges an op that follows a refused one. So all writers of a stuck key rest after one
+// batch, and the other keys of the slot get their turn.
+bool OpRunner::CheckLocks(const wire::Op& op, shard::Slot slot) {
+  if (env_.writer == nullptr && KDB_MUTANT(read_ignores_loan)) return true;
+  if (env_.writer != nullptr && KDB_MUTANT(write_ignores_loan)) return true;
+  if (IgnoresLoans(op, env_.level)) return true;
+  if (!env_.lent[slot]) {
+    const OpKeys keys = KeysOf(op, env_.level);
+    if (!keys.whole_slots && !keys.named.Intersects(*env_.locked)) return true;
+    if (!keys.whole_slots && may_say_locked_) {
+      result_.code = wire::ResultCode::kLocked;
+      return false;
+    }
+  }
+  result_.lent = slot;
+  AnswerFrozen();
+  return false;
 }
 
 // `moved` names no addresses: a stored reply must be the same on all replicas.
@@ -298,7 +319,7 @@ void OpRunner::FailForMemory(uint8_t resp_version) {
 bool OpRunner::CheckKeys(const redis::Command& command, const wire::CommandArgs& args) {
   bool claimed = true;
   exec::ForEachSlot(env_, command, args, &positions_,
-                    [&](shard::Slot slot) { claimed &= claimed_[slot]; });
+                    [&](shard::Slot slot, bool /*locked*/) { claimed &= claimed_[slot]; });
   if (command.reach != redis::Reach::kSwap) return claimed;
   return (exec::SlotsOf(redis::WholeDatabases(command, args, env_.database)) & ~claimed_).none();
 }

@@ -60,10 +60,14 @@ class OpRunner {
   void Defer(wire::BatchReplyBuilder& results);
   // The batch's proxy knows `needs`, and wants to hear which slot is lent.
   void AllowBorrowing() { may_borrow_ = true; }
+  // The batch's proxy knows `locked`.
+  void AllowLocked() { may_say_locked_ = true; }
   // For a read batch: scripts that may write are tried, by the rules of the group's apply level.
   void AllowTries(uint32_t level) { try_level_ = level; }
   // `meter` may be null.
   void MeasureWith(LoadMeter* meter) { timer_ = OpTimer(meter); }
+  // Returns the code of the last result that Run has appended.
+  wire::ResultCode code() const { return result_.code; }
   // Says why the last command of the last op stopped.
   const exec::Stop& stop() const { return stop_; }
 
@@ -75,11 +79,13 @@ class OpRunner {
   bool FollowsRefusal(const wire::Op& op) const;
   // False when a slot is not served, for this session, or is not a slot: the result says so.
   bool CheckSlots(const wire::Op& op);
+  // False if the op has to wait for a lock, which is in `slot` or in another of its slots.
+  bool CheckLocks(const wire::Op& op, shard::Slot slot);
   void RefuseSlot(shard::Slot slot);
   // Marks the op's slots as refused for its session, or lifts that.
   void SetRefused(const wire::Op& op, bool refused);
   void AnswerFrozen();
-  // Claims the slots of an op that has met a loan, or ends its claims once it is served.
+  // Claims the keys or slots of an op that has met a loan, or ends its claims once it is served.
   void KeepClaims(const wire::Op& op);
   // Returns kReply if the command's own reply stands.
   wire::ResultCode ResultOf(const exec::Stop& stop) const;
@@ -138,6 +144,7 @@ class OpRunner {
   ResultCounts& counts_;
   const WriteScope scope_;
   bool may_borrow_ = false;
+  bool may_say_locked_ = false;
   std::optional<uint32_t> try_level_;
   bool holds_batch_ = false;  // no later op of the batch resumes
   bool rides_ = false;        // the command that runs is a read in the log

@@ -78,6 +78,7 @@ class BatchRead {
     OpRunner runner(*parts_.view.ownership, env, counts_);
     runner.MeasureWith(parts_.load);
     if (header.may_borrow) runner.AllowBorrowing();
+    if (header.may_throttle) runner.AllowLocked();
     const uint32_t level = parts_.view.level;
     if (level >= kPriceLevel && !parts_.options.no_room) runner.AllowTries(level);
     bool fits = true;
@@ -135,9 +136,10 @@ absl::StatusOr<ShardState::View> ShardState::NewView(bool memory_only) const {
     view.ownership = std::make_shared<Ownership>(there);
   }
   if (after.loans != nullptr && before.loans == after.loans) {
-    view.lent = after.loans->lent;
+    view.locks = after.loans;
   } else {
-    KDB_ASSIGN_OR_RETURN(view.lent, ReadLentSlots(*view.snapshot));
+    KDB_ASSIGN_OR_RETURN(Locks locks, ReadLocks(*view.snapshot));
+    view.locks = std::make_shared<Locks>(std::move(locks));
   }
   if (after.hold != nullptr && before.hold == after.hold) {
     view.hold = *after.hold;
@@ -196,7 +198,8 @@ absl::StatusOr<ReadResult> ShardState::ReadView(std::string_view bytes, uint64_t
             .writer = nullptr,
             .hash_seed = group_.hash_seed,
             .owned = view.ownership->owned,
-            .lent = view.lent,
+            .lent = view.locks->lent,
+            .locked = &view.locks->locked,
             .counts = keys,
             .limits = rules_.limits,
             .max_op_bytes = local_.op_memory,

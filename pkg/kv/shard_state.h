@@ -187,7 +187,7 @@ class ShardState final : public raftnode::StateMachine {
     OwnershipView ownership;
     CountsView counts;
     int64_t committed_log_time_ms = 0;
-    exec::SlotSet lent;
+    std::shared_ptr<const Locks> locks;  // shared with the published book
     uint64_t rev = 0;
     uint32_t level = 0;
     exec::ExpiryHold hold;

@@ -4,7 +4,6 @@
 #include <iterator>
 #include <string>
 
-#include "absl/container/flat_hash_set.h"
 #include "pkg/base/apply_levels.h"
 #include "pkg/redis/table/internal_commands.h"
 #include "pkg/rounds/round_errors.h"
@@ -18,59 +17,7 @@ constexpr auto kLookEvery = std::chrono::milliseconds(5);
 // Then an op borrows all slots, and nothing that it misses can be refused.
 constexpr uint32_t kRestartsBeforeAllSlots = 7;
 
-bool IsOlder(const Member& a, const Member& b) { return a.op->number < b.op->number; }
-
 }  // namespace
-
-// The slots and the clients of some ops. Ops that share either share a round, or take turns.
-class Coordinator::Company {
- public:
-  void Add(const Member& member) {
-    slots_ |= member.slots;
-    AddClient(member);
-  }
-  void AddClient(const Member& member) { clients_.insert(member.op->client.get()); }
-  bool HasClient(const Member& member) const { return clients_.contains(member.op->client.get()); }
-  bool HasSlot(const Member& member) const { return (slots_ & member.slots).any(); }
-  const SlotSet& slots() const { return slots_; }
-
- private:
-  SlotSet slots_;
-  absl::flat_hash_set<const routing::ClientState*> clients_;
-};
-
-// A round that has not started.
-struct Coordinator::Draft {
-  std::vector<uint64_t> groups;
-  std::list<Member> members;
-  Company company;
-  size_t bytes = 0;
-  size_t max_ops = kMaxOps;
-  bool chained = false;  // the order of two of its ops needs kOrderLevel
-
-  bool Meets(const Member& member) const {
-    return company.HasSlot(member) || company.HasClient(member);
-  }
-  bool IsChainedWith(const Member& member) const {
-    return chained || (company.HasClient(member) && member.op->order->NeedsChain(*member.op));
-  }
-  bool HasRoomFor(const Member& member) const {
-    const size_t slots = (company.slots() | member.slots).count();
-    return members.empty() || (members.size() < std::min(max_ops, member.max_company) &&
-                               slots <= std::max(kMaxSlots, company.slots().count()) &&
-                               bytes + member.op->bytes() <= kMaxBytes);
-  }
-  void Add(Member member, const std::vector<uint64_t>& its_groups) {
-    std::vector<uint64_t> all;
-    std::ranges::set_union(groups, its_groups, std::back_inserter(all));
-    groups = std::move(all);
-    chained = IsChainedWith(member);
-    company.Add(member);
-    bytes += member.op->bytes();
-    max_ops = std::min(max_ops, member.max_company);
-    members.push_back(std::move(member));
-  }
-};
 
 Coordinator::Coordinator(routing::Router& router, Executor& executor, const Clock& clock,
                          Random random, obs::Registry& metrics)
@@ -86,10 +33,7 @@ Coordinator::Coordinator(routing::Router& router, Executor& executor, const Cloc
 Coordinator::~Coordinator() { router_.SetCrossGroup(nullptr); }
 
 void Coordinator::Take(routing::ShardOp& op) {
-  Member member;
-  member.op = &op;
-  member.strays = op.crossing == routing::Crossing::kStrays;
-  for (const shard::Slot slot : op.slots) member.slots.set(slot);
+  Member member(op);
   auto at = waiting_.end();
   while (at != waiting_.begin() && IsOlder(member, *std::prev(at))) --at;
   waiting_.insert(at, std::move(member));
@@ -104,16 +48,25 @@ void Coordinator::WantSchedule() {
   });
 }
 
-// An op that waits for a slot keeps younger ops from its slots. One that waits for a leader does
-// not, or a group that is down would hold up the others.
-void Coordinator::Schedule() {
-  Company ahead;
+// Ops do not queue behind stuck keys, because each would keep younger ops from its other locks.
+Company Coordinator::RunningOps(Clock::Duration now) const {
+  Company running;
   for (const auto& round : rounds_) {
     if (round->released()) continue;
-    for (const Member& member : round->members()) ahead.Add(member);
+    const bool stuck = round->locking() != Locking::kSlots && round->IsOverdue(now);
+    round->ForEachMember([&](const Member& member) {
+      stuck ? running.AddClient(member) : running.Add(member, round->locking());
+    });
   }
+  return running;
+}
+
+// An op that waits for a lock keeps younger ops from its locks. One that waits for a leader does
+// not, or a group that is down would hold up the others.
+void Coordinator::Schedule() {
   const Clock::Duration now = clock_.Monotonic();
-  const SlotSet resting = stuck_.Resting(now);
+  Company ahead = RunningOps(now);
+  stuck_.ForgetOld(now);
   std::vector<Draft> drafts;
   std::vector<std::pair<routing::ShardOp*, routing::Reply>> refused;
   for (auto next = waiting_.begin(); next != waiting_.end();) {
@@ -126,18 +79,20 @@ void Coordinator::Schedule() {
     }
     if (ahead.HasClient(*member)) continue;
     const std::vector<uint64_t> groups = GroupsOf(*member);
-    if (std::optional<routing::Reply> reply = Refusal(op, groups)) {
+    const Locking locking = LockingOf(*member, groups);
+    if (std::optional<routing::Reply> reply = Refusal(op, groups, locking)) {
       ahead.AddClient(*member);  // the router may still send the op another way
       refused.emplace_back(&op, *std::move(reply));
       waiting_.erase(member);
-    } else if (member->not_before > now || !IsReady(*member, groups, resting)) {
+    } else if (member->not_before > now || !IsReady(*member, groups, locking)) {
       ahead.AddClient(*member);
-    } else if (Draft* draft =
-                   ahead.HasSlot(*member) ? nullptr : DraftFor(*member, groups, drafts)) {
-      draft->Add(std::move(*member), groups);
+    } else if (Draft* draft = ahead.Conflicts(*member, locking)
+                                  ? nullptr
+                                  : DraftFor(*member, groups, locking, drafts)) {
+      draft->Add(std::move(*member), locking, groups);
       waiting_.erase(member);
     } else {
-      ahead.Add(*member);
+      ahead.Add(*member, locking);
     }
   }
   for (Draft& draft : drafts) Start(std::move(draft));
@@ -149,7 +104,8 @@ void Coordinator::Schedule() {
   });
 }
 
-// No lender may be above its home. So an op that may need any slot runs at the highest live group.
+// No lender of slots may be above its home. So an op that may need any slot runs at the highest
+// live group.
 std::vector<uint64_t> Coordinator::GroupsOf(Member& member) const {
   std::vector<uint64_t> groups;
   auto add = [&groups](uint64_t gid) {
@@ -171,9 +127,14 @@ std::vector<uint64_t> Coordinator::GroupsOf(Member& member) const {
   return groups;
 }
 
-// No round starts while one of its groups has no leader: it would keep the others' slots.
+Locking Coordinator::LockingOf(const Member& member, const std::vector<uint64_t>& groups) const {
+  if (member.keys.empty() || AnyBelow(kKeyLockLevel, groups)) return Locking::kSlots;
+  return member.refusals < Member::kAttemptsAtOnce ? Locking::kKeysAtOnce : Locking::kKeysInOrder;
+}
+
+// No round starts while one of its groups has no leader: it would keep the others' locks.
 bool Coordinator::IsReady(const Member& member, const std::vector<uint64_t>& groups,
-                          const SlotSet& resting) {
+                          Locking locking) {
   using routing::Awaited;
   std::optional<Awaited> obstacle;
   for (const uint64_t gid : groups) {
@@ -181,7 +142,9 @@ bool Coordinator::IsReady(const Member& member, const std::vector<uint64_t>& gro
     obstacle = Awaited::kRoundLeader;
     Greet(gid);
   }
-  if (!obstacle && (member.slots & resting).any()) obstacle = Awaited::kRoundSlots;
+  if (!obstacle && stuck_.Rests(member, locking, clock_.Monotonic())) {
+    obstacle = Awaited::kRoundSlots;
+  }
   if (member.op->overtakes()) obstacle = Awaited::kTurn;
   // The reasons that a round has found stay until the next round.
   Awaited& reason = member.op->timeout_reason;
@@ -192,9 +155,14 @@ bool Coordinator::IsReady(const Member& member, const std::vector<uint64_t>& gro
 }
 
 std::optional<routing::Reply> Coordinator::Refusal(const routing::ShardOp& op,
-                                                   const std::vector<uint64_t>& groups) {
+                                                   const std::vector<uint64_t>& groups,
+                                                   Locking locking) {
   using routing::Reply;
   using routing::ReplyKind;
+  // A burst of deletes is not worth slot locks. The router sends the op to its group instead.
+  if (op.joined_deletes && locking == Locking::kSlots) {
+    return Reply(std::string(kOldLevelReply), ReplyKind::kNoRound);
+  }
   if (const uint64_t lost = FindAbandoned(router_, groups); lost != 0) {
     return Reply(routing::RescueReply(lost), ReplyKind::kAbandoned);
   }
@@ -224,31 +192,44 @@ void Coordinator::Greet(uint64_t gid) {
       });
 }
 
-bool Coordinator::AnyBelowOrderLevel(const std::vector<uint64_t>& groups) const {
-  return std::ranges::any_of(
-      groups, [this](uint64_t gid) { return router_.ViewOf(gid).level < kOrderLevel; });
+bool Coordinator::AnyBelow(uint32_t level, const std::vector<uint64_t>& groups) const {
+  return std::ranges::any_of(groups,
+                             [&](uint64_t gid) { return router_.ViewOf(gid).level < level; });
 }
 
-// An op joins the round that it would otherwise have to wait for. There is only one round at a time
-// for each set of groups, so that rounds grow with the load.
-Coordinator::Draft* Coordinator::DraftFor(const Member& member, const std::vector<uint64_t>& groups,
-                                          std::vector<Draft>& drafts) const {
-  auto meets = [&member](const Draft& draft) { return draft.Meets(member); };
-  auto draft = std::ranges::find_if(drafts, meets);
-  if (draft == drafts.end()) {
-    draft = std::ranges::find(drafts, groups, &Draft::groups);
-  } else if (std::any_of(std::next(draft), drafts.end(), meets)) {
-    return nullptr;
-  }
-  if (draft != drafts.end()) {
-    const bool loses_order = draft->IsChainedWith(member) &&
-                             (AnyBelowOrderLevel(groups) || AnyBelowOrderLevel(draft->groups));
-    return draft->HasRoomFor(member) && !loses_order ? &*draft : nullptr;
-  }
-  auto runs = [&groups](const auto& round) {
-    return !round->released() && round->groups() == groups;
+// An op joins the round that it would otherwise have to wait for. A set of groups has only one
+// round at a time for each possible home, so that rounds grow with the load.
+Draft* Coordinator::DraftFor(const Member& member, const std::vector<uint64_t>& groups,
+                             Locking locking, std::vector<Draft>& drafts) const {
+  // Below kOrderLevel, a group would let an op of a run pass a refused one.
+  auto takes = [&](const Draft& draft) {
+    const bool loses_order = draft.IsChainedWith(member) &&
+                             (AnyBelow(kOrderLevel, groups) || AnyBelow(kOrderLevel, draft.groups));
+    return draft.HasRoomFor(member, locking) && !loses_order;
   };
-  return std::ranges::any_of(rounds_, runs) ? nullptr : &drafts.emplace_back();
+  auto meets = [&](const Draft& draft) { return draft.Meets(member, locking); };
+  if (const auto met = std::ranges::find_if(drafts, meets); met != drafts.end()) {
+    return std::none_of(std::next(met), drafts.end(), meets) && takes(*met) ? &*met : nullptr;
+  }
+  size_t alike = 0;
+  for (Draft& draft : drafts) {
+    if (draft.groups != groups || draft.locking != locking) continue;
+    if (takes(draft)) return &draft;
+    ++alike;
+  }
+  for (const auto& round : rounds_) {
+    if (!round->released() && round->groups() == groups && round->locking() == locking) ++alike;
+  }
+  const size_t homes = locking == Locking::kKeysAtOnce ? groups.size() : 1;
+  return alike < homes ? &drafts.emplace_back(locking) : nullptr;
+}
+
+uint64_t Coordinator::HomeOf(const Draft& draft) const {
+  if (draft.locking != Locking::kKeysAtOnce) return draft.groups.back();
+  std::map<uint64_t, size_t> running;  // by home
+  for (const auto& round : rounds_) running[round->home()] += round->released() ? 0 : 1;
+  auto load = [&](shard::Slot slot) { return running[router_.OwnerOf(slot)]; };
+  return router_.OwnerOf(shard::SlotOfKeyId(draft.KeyOfHome(load)));
 }
 
 void Coordinator::Start(Draft draft) {
@@ -259,9 +240,10 @@ void Coordinator::Start(Draft draft) {
   auto ended = [this](const Round* round) {
     rounds_.remove_if([round](const auto& other) { return other.get() == round; });
   };
+  const uint64_t home = HomeOf(draft);
   const auto round = std::make_shared<Round>(
       Round::Parts{router_, messenger_, clock_, metrics_, stuck_}, std::move(draft.members),
-      std::move(draft.groups), Round::Listener{released, ended});
+      Round::Plan{std::move(draft.groups), home, draft.locking}, Round::Listener{released, ended});
   rounds_.push_back(round);
   round->Start(random_, claimant_base_);
 }
@@ -271,19 +253,21 @@ void Coordinator::Claim(const routing::ShardOp& read, uint64_t gid,
   wire::LoanOp claim{.kind = wire::LoanKind::kClaim, .slots = {slots.begin(), slots.end()}};
   claim.claimant =
       ClaimantAt(router_, gid, claimant_base_ + read.number, read.deadline - clock_.Monotonic());
-  std::set<shard::Slot>& claimed = read_claims_[&read][gid];
-  claimed.insert(slots.begin(), slots.end());
+  ReadClaim& claimed = read_claims_[&read][gid];
+  claimed.slots.insert(slots.begin(), slots.end());
+  if (slots.empty()) claimed.keys = claim.keys = {.ids = KeysOf(read).ids()};
   messenger_.Send(gid, claim, nullptr);
 }
 
 void Coordinator::EndClaims(const routing::ShardOp& read) {
   const auto claims = read_claims_.extract(&read);
   if (claims.empty()) return;
-  for (const auto& [gid, slots] : claims.mapped()) {
+  for (const auto& [gid, claimed] : claims.mapped()) {
     messenger_.Send(gid,
                     {.kind = wire::LoanKind::kRelease,
                      .claimant = {.id = claimant_base_ + read.number},
-                     .slots = {slots.begin(), slots.end()}},
+                     .slots = {claimed.slots.begin(), claimed.slots.end()},
+                     .keys = claimed.keys},
                     nullptr);
   }
 }

@@ -15,6 +15,7 @@
 #include "pkg/base/executor.h"
 #include "pkg/base/random.h"
 #include "pkg/obs/metrics.h"
+#include "pkg/rounds/draft.h"
 #include "pkg/rounds/messenger.h"
 #include "pkg/rounds/round.h"
 #include "pkg/rounds/round_metrics.h"
@@ -28,11 +29,6 @@ namespace kdb::rounds {
 // executor.
 class Coordinator final : public routing::CrossGroup {
  public:
-  // A round takes ops up to these limits, or one larger op.
-  static constexpr size_t kMaxSlots = 128;
-  static constexpr size_t kMaxOps = 512;
-  static constexpr size_t kMaxBytes = 256 << 10;
-
   // It attaches itself to the router. All references outlive it. Destroy it right before the
   // router: ops in rounds get no answer after that.
   Coordinator(routing::Router& router, Executor& executor, const Clock& clock, Random random,
@@ -47,24 +43,29 @@ class Coordinator final : public routing::CrossGroup {
   void EndClaims(const routing::ShardOp& read) override;
 
  private:
-  struct Draft;
-  class Company;
+  struct ReadClaim {
+    std::set<shard::Slot> slots;
+    std::optional<wire::KeyRequest> keys;
+  };
 
   void WantSchedule();
   void Schedule();
+  // Returns the ops that a waiting op may not pass.
+  Company RunningOps(Clock::Duration now) const;
   // Returns them in ascending order. It may add slots to the member.
   std::vector<uint64_t> GroupsOf(Member& member) const;
-  // Notes in the op what it waits for. No op should ask for the `resting` slots now.
-  bool IsReady(const Member& member, const std::vector<uint64_t>& groups, const SlotSet& resting);
+  Locking LockingOf(const Member& member, const std::vector<uint64_t>& groups) const;
+  // Notes in the op what it waits for.
+  bool IsReady(const Member& member, const std::vector<uint64_t>& groups, Locking locking);
   // Returns the error if one of the groups is abandoned, or too old for the op.
   std::optional<routing::Reply> Refusal(const routing::ShardOp& op,
-                                        const std::vector<uint64_t>& groups);
+                                        const std::vector<uint64_t>& groups, Locking locking);
   void Greet(uint64_t gid);
-  // Whether one of the groups would let an op of a run pass a refused one.
-  bool AnyBelowOrderLevel(const std::vector<uint64_t>& groups) const;
+  bool AnyBelow(uint32_t level, const std::vector<uint64_t>& groups) const;
   // Returns the draft that takes the member, perhaps a new one. Null: it has to wait.
-  Draft* DraftFor(const Member& member, const std::vector<uint64_t>& groups,
+  Draft* DraftFor(const Member& member, const std::vector<uint64_t>& groups, Locking locking,
                   std::vector<Draft>& drafts) const;
+  uint64_t HomeOf(const Draft& draft) const;
   void Start(Draft draft);
 
   routing::Router& router_;
@@ -72,15 +73,15 @@ class Coordinator final : public routing::CrossGroup {
   Random random_;
   const uint64_t claimant_base_;  // plus an op's number
   RoundMetrics metrics_;
-  StuckSlots stuck_;
+  StuckLocks stuck_;
   Messenger messenger_;
 
   std::list<Member> waiting_;                 // in the order submitted
   std::list<std::shared_ptr<Round>> rounds_;  // the callbacks of a round hold weak references
   // The groups with a greeting under way. Its callback holds a weak reference.
   const std::shared_ptr<std::set<uint64_t>> greetings_ = std::make_shared<std::set<uint64_t>>();
-  // The groups and slots that reads have claimed.
-  std::map<const routing::ShardOp*, std::map<uint64_t, std::set<shard::Slot>>> read_claims_;
+  // What reads have claimed, by group.
+  std::map<const routing::ShardOp*, std::map<uint64_t, ReadClaim>> read_claims_;
   bool schedule_posted_ = false;
   bool look_armed_ = false;
 };

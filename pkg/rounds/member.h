@@ -10,11 +10,22 @@
 #include "pkg/base/clock.h"
 #include "pkg/rounds/prefix_guess.h"
 #include "pkg/routing/shard_op.h"
+#include "pkg/shard/key_set.h"
 #include "pkg/wire/loan.h"
 
 namespace kdb::rounds {
 
 using SlotSet = std::bitset<shard::kSlots>;
+
+// What a round locks, and how.
+enum class Locking : uint8_t {
+  kSlots,        // it asks one group after the other, waits, and runs at the highest
+  kKeysInOrder,  // the same for keys
+  kKeysAtOnce,   // it asks all groups at once, never waits, and runs at any of them
+};
+
+// Returns the keys of database 0 that the op names. The op is not answered.
+shard::KeySet KeysOf(const routing::ShardOp& op);
 
 // A wire::Want that owns its key.
 struct OwnedWant {
@@ -29,7 +40,19 @@ struct OwnedWant {
 };
 
 struct Member {
-  routing::ShardOp* op = nullptr;
+  // After this many refusals, the op waits for its keys. A second try costs less than a round of
+  // the few ops that were refused by chance.
+  static constexpr uint32_t kAttemptsAtOnce = 2;
+  // An op with more keys locks slots, because each read of a lender loads the list of locked keys.
+  static constexpr size_t kMaxLockedKeys = 4000;
+
+  // The op is not answered.
+  explicit Member(routing::ShardOp& op);
+  void NeedSlots() { keys = {}; }
+
+  routing::ShardOp* op;
+  shard::KeySet keys;             // empty: it needs locks on its slots
+  uint32_t refusals = 0;          // of its keys, in rounds that did not wait
   SlotSet slots;                  // those that it names, and those that it has turned out to need
   std::vector<OwnedWant> missed;  // by its runs; the next round asks for them at once
   bool strays = false;            // it uses slots that it does not name
@@ -42,5 +65,7 @@ struct Member {
   PrefixGuess guess;
   SlotSet guessed_slots;  // those of `slots` that a guess has added
 };
+
+inline bool IsOlder(const Member& a, const Member& b) { return a.op->number < b.op->number; }
 
 }  // namespace kdb::rounds

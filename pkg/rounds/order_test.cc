@@ -103,15 +103,26 @@ TEST_F(RoundsTest, NobodyStarvesBesideRoundsOnAHotSlot) {
   EXPECT_GT(proxy_->rounds.committed.Value(), 10);
 }
 
-TEST(StuckSlotsTest, ASlotIsStuckUntilARoundGetsIt) {
-  StuckSlots stuck;
-  const std::vector<uint16_t> slots{7};
-  stuck.Add(slots, {});
-  EXPECT_TRUE(stuck.Resting(kHop)[7]);
-  EXPECT_FALSE(stuck.Resting(StuckSlots::kRest)[7]);
-  EXPECT_TRUE(stuck.HasAny(slots, StuckSlots::kRest));
-  stuck.Remove(SlotSet().set(7));
-  EXPECT_FALSE(stuck.HasAny(slots, StuckSlots::kRest));
+TEST(StuckLocksTest, ALockIsStuckUntilARoundGetsIt) {
+  routing::ShardOp op;
+  op.command = redis::FindCommand("get");
+  op.args.Assign(std::vector<std::string_view>{"get", "k"});
+  op.AddSlot(shard::SlotOf("k"));
+  const Member member(op);
+  const Refused slot{.slots = op.slots, .keys = {}}, key{.slots = {}, .keys = member.keys.ids()};
+  StuckLocks stuck;
+  stuck.Add(slot, {});
+  EXPECT_TRUE(stuck.Rests(member, Locking::kSlots, kHop));
+  EXPECT_FALSE(stuck.Rests(member, Locking::kKeysAtOnce, kHop));
+  EXPECT_FALSE(stuck.Rests(member, Locking::kSlots, StuckLocks::kRest));
+  EXPECT_TRUE(stuck.HasAny(slot, StuckLocks::kRest));
+  stuck.Remove(member.slots);
+  EXPECT_FALSE(stuck.HasAny(slot, StuckLocks::kRest));
+
+  stuck.Add(key, {});
+  EXPECT_TRUE(stuck.Rests(member, Locking::kKeysInOrder, kHop));
+  stuck.Remove(member.keys);
+  EXPECT_FALSE(stuck.HasAny(key, kHop));
 }
 
 TEST_F(RoundsTest, ProxiesTakeTurnsWithoutADeadlock) {

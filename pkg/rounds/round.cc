@@ -1,4 +1,4 @@
-// A round gathers slots and records, and starts again when it cannot get them.
+// A round gathers locks and records, and starts again when it cannot get them.
 #include "pkg/rounds/round.h"
 
 #include <algorithm>
@@ -19,7 +19,7 @@ using std::chrono::milliseconds;
 constexpr milliseconds kWaits[] = {milliseconds(1), milliseconds(1), milliseconds(2),
                                    milliseconds(2), milliseconds(5), milliseconds(5),
                                    milliseconds(5), milliseconds(10)};
-// A round that waits keeps the slots of lower groups from their clients.
+// A round that waits keeps the locks of lower groups from their clients.
 constexpr auto kLongestWait = milliseconds(300);
 constexpr auto kPauseAfterMove = milliseconds(5);
 constexpr auto kPauseAfterError = milliseconds(20);
@@ -48,12 +48,18 @@ uint64_t FindAbandoned(const routing::Router& router, std::span<const uint64_t> 
   return found == groups.end() ? 0 : *found;
 }
 
-Round::Round(const Parts& parts, std::list<Member> members, std::vector<uint64_t> groups,
-             Listener listener)
+Round::Round(const Parts& parts, std::list<Member> members, Plan plan, Listener listener)
     : parts_(parts),
       members_(std::move(members)),
-      groups_(std::move(groups)),
+      plan_(std::move(plan)),
       listener_(std::move(listener)) {}
+
+bool Round::IsOverdue(Clock::Duration now) const { return now - began_ >= kLongestWait; }
+
+void Round::ForEachMember(absl::FunctionRef<void(const Member&)> visit) const {
+  for (const Member& member : members_) visit(member);
+  for (const Member& member : left_out_) visit(member);
+}
 
 wire::Claimant Round::ClaimantAt(uint64_t gid) const {
   const Clock::Duration left = members_.front().op->deadline - parts_.clock.Monotonic();
@@ -73,7 +79,8 @@ void Round::Start(Random& random, uint64_t claimant_base) {
     });
     for (const OwnedWant& want : member.missed) AddWant(want.view());
   }
-  for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
+  if (locks_keys()) AddKeys();
+  for (shard::Slot slot = 0; slot < shard::kSlots && !locks_keys(); ++slot) {
     if (slots[slot]) AddSlot(slot);
   }
   const int64_t patience_ms = std::chrono::duration_cast<milliseconds>(patience_).count();
@@ -89,34 +96,34 @@ void Round::AddSlot(shard::Slot slot) {
 }
 
 void Round::AddWant(const wire::Want& want) {
-  AddSlot(want.slot);
+  if (!locks_keys()) AddSlot(want.slot);
   const uint64_t owner = parts_.router.OwnerOf(want.slot);
   if (owner == home()) return;
   Lender& lender = lenders_[owner];
   const bool repeated =
       wire::IsPrefix(want.kind) &&
       !lender.prefixes.emplace(want.slot, want.database, want.kind, std::string(want.key)).second;
-  if (!repeated) lender.wants.emplace_back(want);
+  if (!repeated) lender.wants.push_back(WantAt(owner, want));
 }
 
-// Rounds borrow in the order of the groups' ids, so none waits in a circle. After a miss the round
-// never waits, and so it may ask all groups at once.
+// Rounds that wait borrow in the order of the groups' ids, so none waits in a circle. The others
+// ask all groups at once. No round waits after a miss.
 void Round::Gather() {
   if (parts_.clock.Monotonic() - began_ >= patience_) return RestartLate();
   if (WantsPrefixOfOldGroup()) {
     return DropGuessesOrFail(kNoNamesYetReply, routing::ReplyKind::kNoRound);
   }
   for (auto& [gid, lender] : lenders_) {
-    if (lender.lent == lender.slots && lender.wants.empty()) continue;
+    if (!lender.lacks_locks() && lender.wants.empty()) continue;
     Ask(gid, lender);
-    if (!missed_) return;
+    if (!missed_ && locking() != Locking::kKeysAtOnce) return;
   }
   if (pending_ == 0) SendRun();
 }
 
 void Round::Ask(uint64_t gid, Lender& lender) {
   const SlotSet slots = lender.slots & ~lender.lent;
-  const bool lends = slots.any();
+  const bool lends = lender.lacks_locks();
   wire::LoanOp op{.kind = lends ? wire::LoanKind::kLend : wire::LoanKind::kFetch, .id = id_};
   if (lends) {
     op.claimant = ClaimantAt(gid);
@@ -124,7 +131,8 @@ void Round::Ask(uint64_t gid, Lender& lender) {
     if (parts_.router.ViewOf(gid).level >= kClockLevel) {
       op.home_level = parts_.router.ViewOf(home()).level;
     }
-    for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
+    if (locks_keys()) op.keys = RequestFor(lender.keys);
+    for (shard::Slot slot = 0; slot < shard::kSlots && !locks_keys(); ++slot) {
       if (slots[slot]) op.slots.push_back(slot);
     }
     lender.asked = true;
@@ -158,11 +166,13 @@ void Round::OnParcel(uint64_t gid, bool lends, const absl::StatusOr<wire::LoanAn
   if (!answer.ok()) return OnError(answer.status());
   Lender& lender = lenders_[gid];
   lender.asked = false;
-  if (answer->code != wire::LoanCode::kDone)
-    return OnRefused(answer->code, answer->moved, answer->busy);
+  if (answer->code != wire::LoanCode::kDone) {
+    return OnRefused(answer->code, answer->moved, {answer->busy, answer->refused});
+  }
   waits_ = 0;
-  if (lends) lender.lent = lender.slots;
-  parts_.stuck.Remove(lender.lent);
+  const bool is_lender = !lends || NoteLoan(gid, *answer);
+  if (members_.empty()) return Restart();
+  if (!is_lender) return pending_ == 0 ? Gather() : void();
   const size_t served = std::min<size_t>(answer->served, lender.wants.size());
   lender.wants.erase(lender.wants.begin(), lender.wants.begin() + static_cast<ptrdiff_t>(served));
   parcel_bytes_ += parcels_.emplace_back(answer->body).size();
@@ -171,6 +181,20 @@ void Round::OnParcel(uint64_t gid, bool lends, const absl::StatusOr<wire::LoanAn
   }
   if (!HasRoomFor(answer->body.size())) return Restart(kPauseAfterLongLoan);
   if (pending_ == 0) Gather();
+}
+
+bool Round::NoteLoan(uint64_t gid, const wire::LoanAnswer& answer) {
+  Lender& lender = lenders_[gid];
+  const shard::KeySet refused = lender.keys.Where(
+      [&answer](shard::KeyId key) { return std::ranges::binary_search(answer.refused, key); });
+  lender.lent = lender.slots;
+  lender.locked = std::exchange(lender.keys, {}).Without(refused);
+  parts_.stuck.Remove(lender.lent);
+  parts_.stuck.Remove(lender.locked);
+  if (!refused.empty()) LeaveOut(refused);
+  if (lender.has_loan()) return true;
+  lenders_.erase(gid);
+  return false;
 }
 
 // Large rounds share the proxy's room for replies, so they take turns when it is short.
@@ -186,10 +210,10 @@ bool Round::HasRoomFor(size_t bytes) {
 }
 
 void Round::OnRefused(wire::LoanCode code, std::span<const wire::MovedSlot> moved,
-                      std::span<const uint16_t> busy) {
+                      const Refused& refused) {
   switch (code) {
     case wire::LoanCode::kBusy:
-      return Wait(busy);
+      return Wait(refused);
     case wire::LoanCode::kMoved:
       for (const auto& [slot, gid, epoch] : moved) parts_.router.NoteMoved(slot, {gid, epoch});
       parts_.router.WantCatalog();
@@ -217,7 +241,7 @@ void Round::OnError(const absl::Status& error) {
   Restart(kPauseAfterError);
 }
 
-void Round::Wait(std::span<const uint16_t> busy) {
+void Round::Wait(const Refused& refused) {
   parts_.metrics.waits.Increment();
   for (const Member& member : members_) {
     member.op->setback = routing::Setback::kNone;
@@ -228,8 +252,8 @@ void Round::Wait(std::span<const uint16_t> busy) {
     return Restart();
   }
   const Clock::Duration now = parts_.clock.Monotonic();
-  if (now - began_ >= kLongestWait || parts_.stuck.HasAny(busy, now)) {
-    parts_.stuck.Add(busy, now);
+  if (IsOverdue(now) || parts_.stuck.HasAny(refused, now)) {
+    parts_.stuck.Add(refused, now);
     return Restart();
   }
   const milliseconds pause = kWaits[std::min<size_t>(waits_++, std::size(kWaits) - 1)];
@@ -240,9 +264,10 @@ void Round::Wait(std::span<const uint16_t> busy) {
 void Round::Restart(Clock::Duration pause) {
   const wire::LoanOp abort{.kind = wire::LoanKind::kReturn, .id = id_};
   for (const auto& [gid, lender] : lenders_) {
-    if (lender.asked || lender.lent.any()) parts_.messenger.Send(gid, abort, nullptr);
+    if (lender.asked || lender.has_loan()) parts_.messenger.Send(gid, abort, nullptr);
   }
   if (missed_) parts_.messenger.Send(home(), abort, nullptr);
+  members_.merge(left_out_, IsOlder);
   for (Member& member : members_) member.not_before = parts_.clock.Monotonic() + pause;
   parts_.metrics.restarted.Increment();
   phase_ = Phase::kEnded;
@@ -258,6 +283,7 @@ void Round::RestartLate() {
 }
 
 void Round::FailOrHalve(std::string_view reply, routing::ReplyKind kind) {
+  members_.merge(left_out_, IsOlder);  // their records may be the cause
   for (Member& member : members_) {
     member.max_company = members_.size() / 2;
     member.missed.clear();

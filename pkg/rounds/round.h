@@ -14,15 +14,16 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
+#include "absl/functional/function_ref.h"
 #include "pkg/base/random.h"
 #include "pkg/rounds/member.h"
 #include "pkg/rounds/messenger.h"
 #include "pkg/rounds/round_metrics.h"
-#include "pkg/rounds/stuck_slots.h"
+#include "pkg/rounds/stuck_locks.h"
 
 namespace kdb::rounds {
 
-// Returns the op's deadline in a group's log time, which orders those that wait for a slot there.
+// Returns the op's deadline in a group's log time, which orders those that wait for a lock there.
 wire::Claimant ClaimantAt(routing::Router& router, uint64_t gid, uint64_t id,
                           Clock::Duration until_deadline);
 
@@ -43,31 +44,44 @@ class Round : public std::enable_shared_from_this<Round> {
     Messenger& messenger;
     const Clock& clock;
     RoundMetrics& metrics;
-    StuckSlots& stuck;
+    StuckLocks& stuck;
+  };
+  struct Plan {
+    std::vector<uint64_t> groups;  // they ascend, have leaders, and own all slots of the members
+    uint64_t home = 0;
+    Locking locking = Locking::kSlots;
   };
   struct Listener {
-    // The next round may have its slots. It gives back the members that it has not executed.
+    // The next round may have its locks. It gives back the members that it has not executed.
     absl::AnyInvocable<void(std::list<Member>)> released;
     absl::AnyInvocable<void(const Round*)> ended;
   };
 
-  // `members` are in the order submitted. `groups` ascend, have leaders and own all their slots.
-  Round(const Parts& parts, std::list<Member> members, std::vector<uint64_t> groups,
-        Listener listener);
+  // `members` are in the order submitted.
+  Round(const Parts& parts, std::list<Member> members, Plan plan, Listener listener);
 
   // The claimant's id is `claimant_base` plus the first op's number, so it outlasts a restart.
   void Start(Random& random, uint64_t claimant_base);
 
   bool released() const { return phase_ >= Phase::kReturning; }
-  const std::list<Member>& members() const { return members_; }
-  const std::vector<uint64_t>& groups() const { return groups_; }
+  // Whether it has lasted for longer than a round waits for a lock.
+  bool IsOverdue(Clock::Duration now) const;
+  void ForEachMember(absl::FunctionRef<void(const Member&)> visit) const;
+  const std::vector<uint64_t>& groups() const { return plan_.groups; }
+  uint64_t home() const { return plan_.home; }
+  Locking locking() const { return plan_.locking; }
 
  private:
   enum class Phase : uint8_t { kGathering, kRunning, kReturning, kEnded };
 
   struct Lender {
+    bool lacks_locks() const { return lent != slots || !keys.empty(); }
+    bool has_loan() const { return lent.any() || !locked.empty(); }
+
     SlotSet slots;                // that the round needs
     SlotSet lent;                 // that it has
+    shard::KeySet keys;           // that it needs, until a lend is answered
+    shard::KeySet locked;         // that it has
     std::deque<OwnedWant> wants;  // not served yet
     std::string next;             // where the first of them goes on, if it is a prefix
     bool asked = false;           // a lend is under way, or has had no definite answer
@@ -85,9 +99,9 @@ class Round : public std::enable_shared_from_this<Round> {
       if (round != nullptr && round->phase_ == phase) function(*round, args...);
     };
   }
-  uint64_t home() const { return groups_.back(); }
+  bool locks_keys() const { return locking() != Locking::kSlots; }
   // Returns one of its groups that is abandoned, or 0.
-  uint64_t AbandonedGroup() const { return FindAbandoned(parts_.router, groups_); }
+  uint64_t AbandonedGroup() const { return FindAbandoned(parts_.router, groups()); }
   wire::Claimant ClaimantAt(uint64_t gid) const;
 
   // --- Gathering, in round.cc.
@@ -96,12 +110,14 @@ class Round : public std::enable_shared_from_this<Round> {
   void Gather();
   void Ask(uint64_t gid, Lender& lender);
   void OnParcel(uint64_t gid, bool lends, const absl::StatusOr<wire::LoanAnswer>& answer);
+  // Follows a lend. False: the group has granted nothing, and is no lender any more.
+  bool NoteLoan(uint64_t gid, const wire::LoanAnswer& answer);
   bool HasRoomFor(size_t bytes);
   void OnRefused(wire::LoanCode code, std::span<const wire::MovedSlot> moved,
-                 std::span<const uint16_t> busy);
+                 const Refused& refused);
   void OnError(const absl::Status& error);
-  void Wait(std::span<const uint16_t> busy);
-  // Gives all slots back, and the members to the coordinator. No run is in doubt.
+  void Wait(const Refused& refused);
+  // Gives all locks back, and the members to the coordinator. No run is in doubt.
   void Restart(Clock::Duration pause = {});
   void RestartLate();
   // Only a lone op fails. Several are tried again in smaller rounds.
@@ -111,10 +127,22 @@ class Round : public std::enable_shared_from_this<Round> {
             routing::ReplyKind kind = routing::ReplyKind::kRoundFailed);
   void End();
 
+  // --- Key locks, in round_keys.cc.
+  void AddKeys();
+  wire::KeyRequest RequestFor(const shard::KeySet& keys) const;
+  // Moves the members that need one of the keys to left_out_.
+  void LeaveOut(const shard::KeySet& refused);
+  static void NoteRefusal(Member& member);
+  shard::KeySet KeysOfHome() const;
+  // Returns wire::Run::clients.
+  std::vector<uint32_t> NumberClients() const;
+
   // --- Names and prefixes, in round_prefixes.cc.
   // Whether this lender and the home know all kinds of wants.
   bool ListsAt(uint64_t gid) const;
   bool WantsPrefixOfOldGroup() const;
+  // Returns the want in a form that the group knows.
+  OwnedWant WantAt(uint64_t gid, const wire::Want& want) const;
   // Follows a fetch. False: the round's prefixes have too many keys.
   bool NoteProgress(Lender& lender, const wire::LoanAnswer& answer);
   // Takes the first key that the member has missed in a run, and may want its relatives.
@@ -127,10 +155,12 @@ class Round : public std::enable_shared_from_this<Round> {
   void SendRun();
   void OnRun(const absl::StatusOr<wire::RunAnswer>& answer);
   void OnNeeds(const wire::RunAnswer& answer);
-  // False: this round cannot get the slot.
+  // False: this round cannot get the record.
   bool Learn(Member& member, const wire::Want& want);
   void OnCommitted(const wire::RunAnswer& answer);
   std::list<Member> TakeUnexecuted();
+  // False: the result does not tell of a lock.
+  bool NoteLock(Member& member, const wire::Result& result) const;
   void SendReturn(uint64_t gid);
   void OnReturned(uint64_t gid, const absl::StatusOr<wire::LoanAnswer>& answer);
   void Finish();
@@ -139,7 +169,8 @@ class Round : public std::enable_shared_from_this<Round> {
 
   const Parts parts_;
   std::list<Member> members_;
-  const std::vector<uint64_t> groups_;
+  std::list<Member> left_out_;  // they lack keys, and go back once the round's locks end
+  const Plan plan_;
   Listener listener_;
 
   Phase phase_ = Phase::kGathering;
@@ -156,7 +187,7 @@ class Round : public std::enable_shared_from_this<Round> {
   routing::ReplyRoom::Claim room_;      // for large parcels
   size_t pending_ = 0;                  // lends, fetches or returns without an answer
   uint32_t waits_ = 0;                  // in a row
-  bool missed_ = false;                 // the home holds its slots, and the round never waits again
+  bool missed_ = false;                 // the home has a hold, and the round never waits again
   std::string results_;                 // the committed run's BatchReply
   std::vector<wire::Result> executed_;  // one for each member; they point into results_
 };

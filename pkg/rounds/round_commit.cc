@@ -41,17 +41,11 @@ void AddAllSlots(Member& member, routing::Router& router) {
   }
 }
 
-bool IsFinal(wire::ResultCode code) {
-  return code == wire::ResultCode::kReply || code == wire::ResultCode::kPublished ||
-         code == wire::ResultCode::kFailed || code == wire::ResultCode::kLate;
-}
-
 // Each op follows the one before it of the same client, so none passes a refused one.
 void ChainByClient(const std::list<Member>& members) {
   absl::flat_hash_map<const routing::ClientState*, shard::Slot> last;
   for (const Member& member : members) {
     routing::ShardOp& op = *member.op;
-    op.follows.clear();
     const auto [slot, is_first] = last.try_emplace(op.client.get(), op.slots.front());
     if (!is_first) op.follows.push_back(std::exchange(slot->second, op.slots.front()));
   }
@@ -69,7 +63,8 @@ void Round::SendRun() {
   if (members_.empty() || AbandonedGroup() != 0) return Restart();
   const Clock::Duration now = parts_.clock.Monotonic();
   const routing::GroupView view = parts_.router.ViewOf(home());
-  ChainByClient(members_);
+  for (const Member& member : members_) member.op->follows.clear();
+  if (!locks_keys()) ChainByClient(members_);
   routing::OpEncoder encoder;
   for (const Member& member : members_) {
     if (member.op->sent == Clock::Duration::zero()) member.op->sent = now;
@@ -83,7 +78,11 @@ void Round::SendRun() {
       .patience_ms = std::chrono::duration_cast<std::chrono::milliseconds>(patience_).count(),
       .parcels = {parcels_.begin(), parcels_.end()}};
   if (missed_) run.claimant.id = 0;
-  if (view.level >= kOrderLevel) run.proxy_level = kOrderLevel;
+  if (view.level >= kOrderLevel) run.proxy_level = kPatternLevel;
+  if (locks_keys()) {
+    run.keys = RequestFor(KeysOfHome());
+    run.clients = NumberClients();
+  }
   if (view.level >= kGuardLevel) {
     for (const Member& member : members_) run.steps.push_back(member.steps);
   }
@@ -105,22 +104,28 @@ void Round::OnRun(const absl::StatusOr<wire::RunAnswer>& answer) {
   for (const Member& member : members_) member.op->in_doubt = false;
   if (!answer.ok()) return OnError(answer.status());
   if (answer->code == wire::LoanCode::kNeeds) return OnNeeds(*answer);
-  OnRefused(answer->code, answer->moved, answer->busy);
+  OnRefused(answer->code, answer->moved, {answer->busy, answer->refused});
 }
 
 void Round::OnNeeds(const wire::RunAnswer& answer) {
   parts_.metrics.misses.Increment();
-  parts_.stuck.Remove(home_slots_);
+  if (!locks_keys()) parts_.stuck.Remove(home_slots_);
   missed_ = true;
   std::vector<Member*> sent;
   for (Member& member : members_) sent.push_back(&member);
   std::vector<bool> has_missed(sent.size());
   std::vector<Member*> failed;
-  bool extends = true;
+  bool extends = answer.need_slots.empty();
+  for (const uint64_t place : answer.need_slots) {
+    if (place >= sent.size()) return FailOrHalve(kDamagedReply);
+    sent[place]->NeedSlots();
+  }
   for (const auto& [place, want] : answer.misses) {
     if (place >= sent.size() || want.slot >= shard::kSlots) return FailOrHalve(kDamagedReply);
     extends &= Learn(*sent[place], want);
-    if (!has_missed[place] && want.kind == wire::WantKind::kKey) Guess(*sent[place], want);
+    if (!has_missed[place] && want.kind == wire::WantKind::kKey && !locks_keys()) {
+      Guess(*sent[place], want);
+    }
     has_missed[place] = true;
   }
   for (size_t place = 0; place < sent.size(); ++place) {
@@ -145,11 +150,17 @@ bool Round::Learn(Member& member, const wire::Want& want) {
   member.missed.emplace_back(want);
   if (!member.slots[want.slot]) {
     member.slots.set(want.slot);
+    member.NeedSlots();
     if (!std::exchange(member.strays, true)) parts_.router.NoteStrayed(*member.op);
   }
   // The slot may have moved since the round began.
   const uint64_t owner = parts_.router.OwnerOf(want.slot);
-  if (owner == 0 || owner >= home() || !parts_.router.ViewOf(owner).lends()) return false;
+  if (locks_keys()) {
+    const auto lender = lenders_.find(owner);
+    if (lender == lenders_.end() || !lender->second.locked.slots()[want.slot]) return false;
+  } else if (owner == 0 || owner >= home() || !parts_.router.ViewOf(owner).lends()) {
+    return false;
+  }
   AddWant(want);
   return true;
 }
@@ -172,7 +183,8 @@ void Round::OnCommitted(const wire::RunAnswer& answer) {
   }
   phase_ = Phase::kReturning;
   parcels_.clear();
-  parts_.stuck.Remove(home_slots_);
+  if (locking() == Locking::kSlots) parts_.stuck.Remove(home_slots_);
+  if (locking() == Locking::kKeysInOrder) parts_.stuck.Remove(KeysOfHome());
   for (const auto& [gid, outcome] : answer.outcomes) {
     lenders_[gid].outcome = outcome;
     ++pending_;
@@ -190,20 +202,34 @@ std::list<Member> Round::TakeUnexecuted() {
   auto next = members_.begin();
   for (wire::Result& result : executed_) {
     const auto member = next++;
-    if (IsFinal(result.code)) continue;
+    if (wire::IsFinal(result.code)) continue;
     member->op->in_doubt = false;
-    if (result.lent && *result.lent < shard::kSlots) {
-      member->slots.set(*result.lent);
-    } else if (left.empty() && result.code == wire::ResultCode::kDeferred) {
+    const bool is_first = !NoteLock(*member, result) && left.empty();
+    if (result.code == wire::ResultCode::kDeferred && (is_first || locks_keys())) {
       // A missing text may be the cause.
       if (!member->op->answered) routing::AddScriptTexts(*member->op);
-    } else if (left.empty()) {
+    } else if (is_first) {
       member->not_before = parts_.clock.Monotonic() + kPauseAfterFrozen;
     }
     left.splice(left.end(), members_, member);
   }
-  std::erase_if(executed_, [](const wire::Result& result) { return !IsFinal(result.code); });
+  std::erase_if(executed_, [](const wire::Result& result) { return !wire::IsFinal(result.code); });
+  left.merge(left_out_, IsOlder);
   return left;
+}
+
+// The home has checked all locks that a waiting round names. So the op needs more than those.
+bool Round::NoteLock(Member& member, const wire::Result& result) const {
+  const bool lent = result.lent && *result.lent < shard::kSlots;
+  if (locking() == Locking::kKeysAtOnce) {
+    if (!lent && result.code != wire::ResultCode::kLocked) return false;
+    NoteRefusal(member);
+    return true;
+  }
+  if (!lent) return false;
+  member.slots.set(*result.lent);
+  member.NeedSlots();
+  return true;
 }
 
 void Round::SendReturn(uint64_t gid) {
@@ -241,7 +267,7 @@ void Round::Finish() {
 void Round::GiveUp() {
   if (phase_ == Phase::kRunning) {
     parts_.metrics.unknown.Increment();
-    listener_.released({});
+    listener_.released(std::exchange(left_out_, {}));
   }
   const uint64_t lost = AbandonedGroup();
   const std::string text =

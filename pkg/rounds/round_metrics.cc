@@ -23,9 +23,9 @@ RoundMetrics::RoundMetrics(obs::Registry& registry)
           "Cross-shard transactions repeated because they lacked another group's records")),
       waits(registry.AddCounter(
           "kdb_proxy_rounds_waits_total",
-          "Times a cross-shard transaction waited for a locked, reserved or migrating slot")),
+          "Times a cross-shard transaction met a locked, reserved or migrating key or slot")),
       seconds(registry.AddLatency(
           "kdb_proxy_rounds_seconds",
-          "Time from the start of a cross-shard transaction until its last slot is unlocked")) {}
+          "Time from the start of a cross-shard transaction until its last lock ends")) {}
 
 }  // namespace kdb::rounds

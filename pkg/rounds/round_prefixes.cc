@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "pkg/base/apply_levels.h"
+#include "pkg/redis/glob.h"
 #include "pkg/rounds/round.h"
 #include "pkg/shard/prefix.h"
 
@@ -33,6 +34,19 @@ bool Round::WantsPrefixOfOldGroup() const {
     return lender.lent == lender.slots && !ListsAt(gid) &&
            std::ranges::any_of(lender.wants, wire::IsPrefix, &OwnedWant::kind);
   });
+}
+
+// The names with a pattern's prefix include all of its matches.
+OwnedWant Round::WantAt(uint64_t gid, const wire::Want& want) const {
+  OwnedWant known(want);
+  if (want.kind != wire::WantKind::kMatches) return known;
+  const uint32_t level =
+      std::min(parts_.router.ViewOf(gid).level, parts_.router.ViewOf(home()).level);
+  if (level >= kPatternLevel) return known;
+  bool exact = false;
+  known.kind = wire::WantKind::kNames;
+  known.key = redis::GlobPrefix(want.key, &exact);
+  return known;
 }
 
 bool Round::NoteProgress(Lender& lender, const wire::LoanAnswer& answer) {

@@ -29,7 +29,8 @@ class CrossGroup {
   // answers it at its deadline. It lives until the router's EndRound, FailRound or LeaveRound.
   virtual void Take(ShardOp& op) = 0;
 
-  // A read keeps meeting loans at group `gid`. It gets the slots next.
+  // A read keeps meeting loans at group `gid`. It gets the slots next. Without slots, it
+  // gets the keys that it names.
   virtual void Claim(const ShardOp& read, uint64_t gid, std::span<const shard::Slot> slots) = 0;
   // A read has ended. It may have claimed nothing.
   virtual void EndClaims(const ShardOp& read) = 0;

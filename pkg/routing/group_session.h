@@ -199,6 +199,8 @@ class GroupSession final : private ShardLinkHandler {
   uint64_t open_request_ = 0;
   bool opening_ = false;
   Clock::Duration open_asked_at_{};
+  // An op has got `locked`, so its client goes last when the session resumes.
+  bool met_lock_ = false;
   bool deferring_ = false;             // the group has deferred an op, and all that follow it
   bool holding_ = false;               // HoldForResume
   std::array<bool, 2> backing_off_{};  // by Direction; busy: a timer will flush

@@ -135,6 +135,10 @@ void GroupSession::OnExecuted(uint64_t seq, const std::vector<wire::Result>& res
       held = true;
     }
     if (result.code == wire::ResultCode::kHeld) copied_key_ = WrittenKey(op);
+    if (result.code == wire::ResultCode::kLocked) {
+      met_lock_ = true;
+      listener_.NoteTurn(op);
+    }
     if (blocked && deferring_) {
       NoteFollower(*ops[i]);
       listener_.OnDeferred(std::move(ops[i]));

@@ -60,7 +60,8 @@ bool GroupSession::FormBatch() {
 
 // Takes as many ops from the queue as fit into one batch.
 std::vector<OpPtr> GroupSession::NextOps(bool first) {
-  if (first && std::exchange(deferring_, false)) {
+  if (first && (deferring_ || met_lock_)) {
+    deferring_ = met_lock_ = false;
     copied_key_.reset();
     TakeTurns();
   }

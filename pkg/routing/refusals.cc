@@ -16,7 +16,9 @@ constexpr uint8_t kQuickRetries = 20;
 constexpr auto kProbePatience = std::chrono::seconds(1);
 
 // A script or a SORT is also refused for keys that it did not name, and a transaction may hold one.
+// A locked key leaves its slot open.
 bool NamesTheCause(const ShardOp& op, wire::ResultCode code) {
+  if (code == wire::ResultCode::kLocked) return false;
   if (code == wire::ResultCode::kThrottled) return op.slots.size() == 1;
   return op.slots.size() == 1 && !op.command->may_write && !op.command->is(redis::kDerivesKeys) &&
          op.transaction == nullptr;
@@ -31,9 +33,10 @@ void Refusals::NoteRefused(ShardOp& op, const wire::Result& result) {
   }
   if (IsInLog(op.place)) CloseSlots(op, /*pause=*/NamesTheCause(op, result.code));
   if (op.refusals <= kQuickRetries) ++op.refusals;
-  const bool lent = result.lent && *result.lent < shard::kSlots;
-  op.setback = lent ? Setback::kSlotIsLocked : Setback::kNone;
-  if (lent && op.refusals <= kRetriesBeforeClaim) {
+  const bool locked =
+      result.code == wire::ResultCode::kLocked || (result.lent && *result.lent < shard::kSlots);
+  op.setback = locked ? Setback::kSlotIsLocked : Setback::kNone;
+  if (locked && op.refusals <= kRetriesBeforeClaim) {
     Rest(op, std::chrono::milliseconds(op.refusals));
   } else {
     Rest(op, op.refusals <= kQuickRetries ? kQuickRetry : kSlowRetry);

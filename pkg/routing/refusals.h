@@ -14,7 +14,7 @@ namespace kdb::routing {
 // Not thread-safe. The Note functions take an op that is still at its group; the caller parks it.
 class Refusals {
  public:
-  // A loan ends after two entries. A read that meets loans this often claims its slots.
+  // A loan ends after two entries. A read that meets loans this often claims its keys or slots.
   static constexpr uint8_t kRetriesBeforeClaim = 2;
 
   // All outlive it.
@@ -29,7 +29,8 @@ class Refusals {
 
   explicit Refusals(const Parts& parts) : parts_(parts) {}
 
-  // A slot of the op is frozen, throttled, lent or elsewhere. The op rests until the next retry.
+  // A key of the op is locked, or a slot is frozen, throttled, lent or elsewhere. The op rests
+  // until the next retry.
   void NoteRefused(ShardOp& op, const wire::Result& result);
   // The op only followed a refused one.
   void NoteBlocked(const ShardOp& op) { CloseSlots(op, /*pause=*/false); }

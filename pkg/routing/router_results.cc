@@ -64,6 +64,7 @@ void Router::OnResult(OpPtr op, const wire::Result& result) {
     case wire::ResultCode::kNotOwner:
     case wire::ResultCode::kFrozen:
     case wire::ResultCode::kThrottled:
+    case wire::ResultCode::kLocked:
       return OnRefused(std::move(op), result);
     case wire::ResultCode::kDeferred:
       AddScriptTexts(*op);  // a missing one may be the cause
@@ -142,9 +143,12 @@ void Router::OnRefused(OpPtr op, const wire::Result& result) {
                           : result.code == wire::ResultCode::kNotOwner;
   if (lost) WantCatalog();
   const bool starves = !op->writes() && op->refusals >= Refusals::kRetriesBeforeClaim;
-  if (result.lent && op->setback == Setback::kSlotIsLocked && starves && cross_group_ != nullptr) {
-    Slots slots = op->slots;
-    slots.push_back(*result.lent);
+  if (op->setback == Setback::kSlotIsLocked && starves && cross_group_ != nullptr) {
+    Slots slots;
+    if (result.lent) {
+      slots = op->slots;
+      slots.push_back(*result.lent);
+    }
     cross_group_->Claim(*op, op->gid, slots);
   }
   TakeBack(std::move(op));

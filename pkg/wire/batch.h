@@ -72,7 +72,8 @@ struct BatchHeader {
   bool may_step = false;
   // It also knows kNeeds and Result::lent. This is version 4, and needs may_step and kLoanLevel.
   bool may_borrow = false;
-  // It also knows kThrottled. This is version 6, and needs may_borrow and kThrottleLevel.
+  // It also knows kThrottled and kLocked. This is version 6, and needs may_borrow and
+  // kThrottleLevel.
   bool may_throttle = false;
 };
 
@@ -132,13 +133,22 @@ enum class ResultCode : uint8_t {
   // Not executed: a slot takes writes too fast. As kFrozen, but even a script blocks only its
   // slots.
   kThrottled = 12,
+  // Not executed: a key that the op names is locked. As kThrottled, but other keys are served.
+  kLocked = 13,
 };
-inline constexpr ResultCode kLastResultCode = ResultCode::kThrottled;
+inline constexpr ResultCode kLastResultCode = ResultCode::kLocked;
 
 // Whether the group refuses the session's later ops on the op's slots, until one resumes.
 inline bool BlocksSlots(ResultCode code) {
   return code == ResultCode::kMoved || code == ResultCode::kNotOwner ||
-         code == ResultCode::kFrozen || code == ResultCode::kThrottled;
+         code == ResultCode::kFrozen || code == ResultCode::kThrottled ||
+         code == ResultCode::kLocked;
+}
+
+// Whether the result answers the client, so that the op is not sent again.
+inline bool IsFinal(ResultCode code) {
+  return code == ResultCode::kReply || code == ResultCode::kPublished ||
+         code == ResultCode::kFailed || code == ResultCode::kLate;
 }
 
 // Whether the op must be sent again, ahead of all later ops of its client.

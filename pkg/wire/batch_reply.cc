@@ -92,6 +92,7 @@ bool ReadResult(StrictReader& in, Result* result) {
     case ResultCode::kHeld:
     case ResultCode::kNeeds:
     case ResultCode::kThrottled:
+    case ResultCode::kLocked:
       break;
   }
   return in.ok();
@@ -132,6 +133,7 @@ void BatchReplyBuilder::AddResult(const Result& result) {
     case ResultCode::kHeld:
     case ResultCode::kNeeds:
     case ResultCode::kThrottled:
+    case ResultCode::kLocked:
       break;
   }
   ++results_;

@@ -21,6 +21,7 @@ void Fields(auto& io, Is<LoanId> auto& m) { io(m.home, m.deadline_ms, m.high, m.
 void Fields(auto& io, Is<Claimant> auto& m) { io(m.id, m.deadline_ms); }
 void Fields(auto& io, Is<Want> auto& m) { io(m.slot, m.database, m.kind, m.key); }
 void Fields(auto& io, Is<Listing> auto& m) { io(m.stubs, m.prefixes); }
+void Fields(auto& io, Is<KeyRequest> auto& m) { io(m.ids, m.waits); }
 void Fields(auto& io, Is<Progress> auto& m) { io(m.keys, m.next); }
 void Fields(auto& io, Is<SlotTotals> auto& m) { io(m.slot, m.keys, m.expires, m.deletion); }
 void Fields(auto& io, Is<MovedSlot> auto& m) { io(m.slot, m.gid, m.epoch); }
@@ -28,24 +29,24 @@ void Fields(auto& io, Is<Miss> auto& m) { io(m.op, m.want); }
 void Fields(auto& io, Is<LenderOutcome> auto& m) { io(m.lender, m.outcome); }
 void Fields(auto& io, Is<Parcel> auto& m) {
   io(m.id, m.lender, m.level, m.rev, m.log_time_ms, m.no_room, m.slots, m.records);
-  io.Trailing(m.right_from_ms, m.listing);
+  io.Trailing(m.right_from_ms, m.listing, m.generations);
 }
 void Fields(auto& io, Is<Outcome> auto& m) { io(m.id, m.rev, m.log_time_ms, m.slots, m.changes); }
 void Fields(auto& io, Is<LoanOp> auto& m) {
   io(m.kind, m.id, m.claimant, m.no_room, m.lender, m.slots, m.wants, m.outcome, m.settled);
-  io.Trailing(m.home_level, m.from);
+  io.Trailing(m.home_level, m.from, m.keys);
 }
 void Fields(auto& io, Is<LoanAnswer> auto& m) {
   io(m.code, m.moved, m.served, m.body, m.busy);
-  io.Trailing(m.progress);
+  io.Trailing(m.progress, m.refused);
 }
 void Fields(auto& io, Is<Run> auto& m) {
   io(m.id, m.claimant, m.patience_ms, m.no_room, m.slots, m.parcels, m.barred);
-  io.Trailing(m.steps, m.proxy_level);
+  io.Trailing(m.steps, m.proxy_level, m.keys, m.clients);
 }
 void Fields(auto& io, Is<RunAnswer> auto& m) {
   io(m.code, m.moved, m.misses, m.results, m.outcomes, m.busy);
-  io.Trailing(m.steps);
+  io.Trailing(m.steps, m.refused, m.need_slots);
 }
 
 template <typename T>
@@ -57,7 +58,7 @@ constexpr uint64_t Largest() {
   if constexpr (std::is_same_v<T, LoanKind>) {
     return static_cast<uint64_t>(LoanKind::kRelease);
   } else if constexpr (std::is_same_v<T, WantKind>) {
-    return static_cast<uint64_t>(WantKind::kKeys);
+    return static_cast<uint64_t>(WantKind::kMatches);
   } else if constexpr (std::is_same_v<T, LoanCode>) {
     return static_cast<uint64_t>(LoanCode::kSkew);
   } else {

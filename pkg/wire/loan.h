@@ -1,4 +1,5 @@
-// The messages of ops across shard groups: one group runs the op, and borrows the others' slots.
+// The messages of ops across shard groups: one group runs the op, and borrows the others' keys or
+// slots.
 // FORMAT.md has the bytes, and pkg/rounds/README.md the protocol.
 #pragma once
 
@@ -33,7 +34,7 @@ struct LoanId {
   friend auto operator<=>(const LoanId&, const LoanId&) = default;
 };
 
-// Waits for lent slots. The earliest deadline goes first.
+// Waits for locked keys or slots. The earliest deadline goes first.
 struct Claimant {
   uint64_t id = 0;          // a session, or a random number; 0: it claims nothing
   int64_t deadline_ms = 0;  // of its oldest client, in the log time of the group that gets it
@@ -46,12 +47,15 @@ enum class WantKind : uint8_t {
   kName = 2,   // a user's key, with only enough to list, delete or replace it
   kNames = 3,  // the same for all keys of the slot and database that begin with Want::key
   kKeys = 4,   // as kKey, for all those keys
+  // As kNames, for the keys that match the pattern Want::key. It needs kPatternLevel.
+  kMatches = 5,
 };
 
 // Only a fetch serves such a want, so no log entry walks over a lender's keys.
 inline bool IsPrefix(WantKind kind) { return kind >= WantKind::kNames; }
 
-// A prefix is cut to this length, because each slot has a want of its own.
+// A prefix is cut to this length, because each slot has a want of its own. A longer pattern is
+// replaced by its prefix.
 inline constexpr size_t kMaxPrefixBytes = 256;
 
 // Something that the home needs from a lender.
@@ -77,6 +81,14 @@ struct Listing {
   std::vector<Want> prefixes = {};  // this parcel and the earlier ones have all of their keys
 };
 
+// Makes a lend, a claim or a run lock keys instead of slots. It needs kKeyLockLevel.
+struct KeyRequest {
+  std::vector<uint64_t> ids = {};  // shard::KeyId, ascending
+  // True: the group takes all keys or none, and claims them if it takes none. False: it takes those
+  // that are free.
+  bool waits = false;
+};
+
 // Records on their way from a lender to the home. Proxies pass it on as bytes.
 struct Parcel {
   LoanId id;
@@ -90,9 +102,14 @@ struct Parcel {
   // Of the lender's calendar; 0: its log time is right. With it, the home may convert times.
   std::optional<int64_t> right_from_ms = std::nullopt;
   std::optional<Listing> listing = std::nullopt;
+  // For a loan of keys: the lender has reserved this many generations. The last one is `rev`.
+  std::optional<uint64_t> generations = std::nullopt;
 };
 
 // Holds a committed run's changes to one lender's slots. Proxies pass it on as bytes.
+//
+// The slots of a loan of keys change meanwhile. So its totals count differences, modulo 2^64, and
+// its garbage records are numbered as if the slot had none.
 struct Outcome {
   LoanId id;
   uint64_t rev = 0;  // the lender's rev and log time become at least these
@@ -102,13 +119,13 @@ struct Outcome {
 };
 
 enum class LoanKind : uint8_t {
-  kLend = 1,     // id, claimant, slots, wants: begins or extends a loan
+  kLend = 1,     // id, claimant, slots or keys, wants: begins a loan, or extends one of slots
   kFetch = 2,    // id, wants: more records of a loan; only with kFetchCommand
   kReturn = 3,   // id, outcome: ends the loan; without an outcome it changes nothing
   kAsk = 4,      // id, lender: at the home, for that lender's outcome
   kForget = 5,   // settled: at the home; every lender has answered its return
-  kClaim = 6,    // claimant, slots: for a read, which is not in the log itself
-  kRelease = 7,  // claimant, slots: ends those claims
+  kClaim = 6,    // claimant, slots or keys: for a read, which is not in the log itself
+  kRelease = 7,  // claimant, slots or keys: ends those claims
 };
 
 struct LoanOp {
@@ -125,16 +142,17 @@ struct LoanOp {
   std::optional<uint32_t> home_level = std::nullopt;
   // For kFetch: the first want is a prefix, and goes on at this Progress::next.
   std::optional<std::string_view> from = std::nullopt;
+  std::optional<KeyRequest> keys = std::nullopt;
 };
 
 // Any code but kDone and kNeeds means that nothing has changed, except for claims.
 enum class LoanCode : uint8_t {
   kDone = 0,
-  kBusy = 1,       // a slot is frozen, lent or claimed; for kAsk: no verdict yet
+  kBusy = 1,       // a key or a slot is frozen, locked or claimed; for kAsk: no verdict yet
   kMoved = 2,      // `moved` lists slots that are not here; a home may also have no slot at all
   kGone = 3,       // the run is late, the loan has ended, or for kAsk: the attempt is aborted
   kMalformed = 4,  // also a parcel or an outcome with a wrong checksum or a damaged record
-  kNeeds = 5,      // the run lacks records. The home holds its slots for the next run
+  kNeeds = 5,      // the run lacks records. The home holds its keys or slots for the next run
   kTooLarge = 6,   // the run's input or its changes pass the limit
   kLevel = 7,      // a lender has another apply level than the home
   kSkew = 8,       // a lender's time is too far from the home's
@@ -148,7 +166,7 @@ struct MovedSlot {
 
 // How far a fetch has come with its prefixes.
 struct Progress {
-  uint64_t keys = 0;           // that it has found
+  uint64_t keys = 0;           // that it has found, and a part of those that it has passed
   std::string_view next = {};  // where the first unserved want goes on; empty: at its start
 };
 
@@ -159,6 +177,8 @@ struct LoanAnswer {
   std::string_view body = {};       // an encoded Parcel; for kAsk an encoded Outcome
   std::vector<uint16_t> busy = {};  // kBusy: the slots that are frozen or lent
   std::optional<Progress> progress = std::nullopt;
+  // kBusy: the keys that are frozen or locked. kDone: those that the loan lacks.
+  std::vector<uint64_t> refused = {};
 };
 
 struct Run {
@@ -174,6 +194,10 @@ struct Run {
   std::vector<int64_t> steps = {};
   // It needs kOrderLevel. If the proxy knows that level too, misses may be of any kind.
   std::optional<uint32_t> proxy_level = std::nullopt;
+  std::optional<KeyRequest> keys = std::nullopt;  // the home's
+  // With `keys`: a number for each op's client. After an op that is not executed, only the later
+  // ops of that client get kFrozen.
+  std::vector<uint32_t> clients = {};
 };
 
 struct Miss {
@@ -197,6 +221,9 @@ struct RunAnswer {
   std::vector<LenderOutcome> outcomes = {};  // kDone: one for each lender
   std::vector<uint16_t> busy = {};           // as in LoanAnswer
   std::vector<int64_t> steps = {};           // kDone, kNeeds: Run::steps plus those of this run
+  std::vector<uint64_t> refused = {};        // kBusy: as in LoanAnswer
+  // kNeeds: the places of the ops that have missed something that no loan of keys can bring.
+  std::vector<uint64_t> need_slots = {};
 };
 
 // For the six messages above: Parcel, Outcome, LoanOp, LoanAnswer, Run and RunAnswer. The bytes

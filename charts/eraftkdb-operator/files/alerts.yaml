@@ -471,8 +471,8 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: >-
-            The group that {{ $labels.pod }} leads has slots locked by a stuck cross-shard transaction.
-          description: Commands on these slots time out. Check that the other groups have leaders.
+            The group that {{ $labels.pod }} leads has keys locked by a stuck cross-shard transaction.
+          description: Commands on these keys time out. Check that the other groups have leaders.
           runbook_url: docs/alerts.md#kdbloanstuck
 
       # A group without slots gets no CONFIG SET, so its hold is never released.

@@ -120,6 +120,16 @@ TEST_F(DamagedCopyTest, ThePlanNamesDamagedSlotsAndOnlyTheyAreLost) {
   EXPECT_TRUE(Live() == whole);
 }
 
+TEST_F(DamagedCopyTest, LockedKeysOutsideTheDamagedSlotGetTheirOutcome) {
+  ASSERT_EQ(KeyRound(1, {"DEL " + home_, "SET " + OtherKey() + " new"}).Commit(),
+            wire::LoanCode::kDone);
+  Rot(kv::RecordsOfSlot(slot_));
+  Lose(2);
+  options_.accept_empty = true;
+  EXPECT_EQ(Rescue(options_).value().completed_loans(), 1);
+  EXPECT_EQ(cluster_.Run("GET " + OtherKey()), "$3\r\nnew\r\n");
+}
+
 TEST_F(DamagedCopyTest, ALogThatWasNeverCutMakesUpForDamagedTables) {
   const Records before = cluster_.Served();
   Rot(kv::RecordsOfSlot(slot_));

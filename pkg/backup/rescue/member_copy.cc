@@ -38,8 +38,8 @@ backuppb::Segment SegmentOfEntries(const std::vector<raft::Entry>& entries) {
 // The home may have acknowledged a command whose loan is still open here. 0: not known.
 absl::StatusOr<int64_t> ReadWholeUntil(uint64_t gid, const storage::Reader& state) {
   KDB_ASSIGN_OR_RETURN(const storage::SystemRecord system, storage::ReadSystemRecord(state));
-  const absl::StatusOr<exec::SlotSet> lent = kv::ReadLentSlots(state);
-  if (lent.ok() && lent->none()) return system.log_time_ms;
+  const absl::StatusOr<kv::Locks> locks = kv::ReadLocks(state);
+  if (locks.ok() && locks->AffectedSlots().none()) return system.log_time_ms;
   const absl::StatusOr<kv::LoanBook> book = kv::ReadLoanBook(state);
   if (absl::IsDataLoss(book.status())) return 0;
   KDB_RETURN_IF_ERROR(book.status());

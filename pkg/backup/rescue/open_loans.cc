@@ -55,7 +55,7 @@ absl::Status OpenLoans::SettleCopy(const catalog::Catalog& catalog, uint64_t gid
     state.completed[id] = completed;
     Count(completed);
   }
-  // Nobody knows which of its slots were lent.
+  // Nobody knows which of its keys and slots were locked.
   if (std::ranges::count(state.damage.lacks, kLedgerRecords) > 0) state.undecided_since_ms = 0;
   state.settled = true;
   return absl::OkStatus();

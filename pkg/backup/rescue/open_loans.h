@@ -19,7 +19,7 @@ class OpenLoans {
   // Gives a live lender the decisions of its lost homes, and aborts its other loans to them.
   absl::Status SettleLive(const catalog::Catalog& catalog, const backuppb::GroupMark& lender);
   // Applies the homes' decisions to the open loans in a state of group `gid`. That must come before
-  // the fill, because a decision's records fit only the state that was lent.
+  // the fill, because only a state with the loan can take its outcome.
   absl::Status SettleCopy(const catalog::Catalog& catalog, uint64_t gid, Sources::State& state);
 
   const catalog::RescueStep::Settled& counts() const { return counts_; }

@@ -130,7 +130,7 @@ absl::StatusOr<Sources::State*> Sources::HandedOver(const catalog::RescuedSlots&
         rescue::Describe(fmt::format("the leader of group {}", mark.gid()), state->damage)));
   }
   KDB_ASSIGN_OR_RETURN(const SlotClaims claims, ReadClaims(state->group->engine()));
-  state->settled = true;  // a lent slot is never handed over
+  state->settled = true;  // a slot with a lock is never handed over
   auto has = [&](uint32_t slot) { return claims[slot] == wanted[slot]; };
   if (std::ranges::all_of(part.slots(), has)) return state;
   states_.erase(name);

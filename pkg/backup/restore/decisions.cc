@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <optional>
+#include <vector>
 
 #include "pkg/backup/loan_events.h"
 #include "pkg/backup/marks.h"
@@ -49,7 +50,13 @@ absl::StatusOr<bool> ReturnLoan(uint64_t gid, const wire::LoanId& id, std::strin
 absl::StatusOr<bool> ApplyOutcome(uint64_t gid, const wire::LoanId& id, std::string_view outcome,
                                   storage::Engine& engine) {
   KDB_ASSIGN_OR_RETURN(const auto state, LoadLenderState(engine));
-  return ReturnLoan(gid, id, outcome, *state, engine);
+  absl::StatusOr<wire::Outcome> kept = wire::DecodeLoanMessage<wire::Outcome>(outcome);
+  if (!kept.ok()) return false;
+  // A salvaged state has no counts for a damaged slot, so a difference could fall below zero there.
+  std::erase_if(kept->slots, [&state](const wire::SlotTotals& totals) {
+    return totals.slot < shard::kSlots && !state->slots.record(totals.slot).held();
+  });
+  return ReturnLoan(gid, id, wire::EncodeLoanMessage(*kept), *state, engine);
 }
 
 // A file that stays goes with the scratch directory.
@@ -99,15 +106,15 @@ absl::StatusOr<exec::SlotSet> Decisions::Settle(const GroupPoint& lender, storag
   for (const auto& [id, loan] : book.loans) {
     const backuppb::GroupMark* home = FindMark(point_.mark, id.home);
     if (id.home == gid || home == nullptr || home->decisions() == 0) continue;
-    if (!collected_.contains(id.home)) undecided |= loan.slots;
+    if (!collected_.contains(id.home)) undecided |= loan.AffectedSlots();
     const auto extent = outcomes_.find({gid, id});
     if (extent == outcomes_.end()) continue;
     KDB_ASSIGN_OR_RETURN(const std::string outcome, Read(extent->second));
     KDB_ASSIGN_OR_RETURN(const bool fits, ReturnLoan(gid, id, outcome, *state, engine));
     // A stale mark may lie before the loan got all its slots. Its point has a warning.
     if (fits || IsStale(point_.mark)) continue;
-    return absl::DataLossError(fmt::format(
-        "a transaction of group {} does not fit the slots that group {} has locked", id.home, gid));
+    return absl::DataLossError(
+        fmt::format("a transaction of group {} does not fit its locks in group {}", id.home, gid));
   }
   return undecided;
 }

@@ -17,8 +17,8 @@
 
 namespace kdb::backup {
 
-// Applies an outcome to a loan in the replayed state of group `gid`. False: it does not fit the
-// loan, and nothing has changed.
+// Applies an outcome to a loan in the replayed state of group `gid`, and ends the loan. The state
+// may lack damaged slots. False: the outcome does not fit the loan, and nothing has changed.
 absl::StatusOr<bool> ApplyOutcome(uint64_t gid, const wire::LoanId& id, std::string_view outcome,
                                   storage::Engine& engine);
 
@@ -32,10 +32,10 @@ class Decisions {
   Decisions(const Decisions&) = delete;
   Decisions& operator=(const Decisions&) = delete;
 
-  // Keeps the home's outcomes for the loans that the other groups' marks list.
+  // Keeps the home's outcomes for the loans that the other groups' marks list. It may be repeated.
   absl::Status Collect(const GroupPoint& home, const storage::Reader& state);
   // Applies the collected outcomes to the lender's open loans. A loan without a decision needs
-  // nothing. Returns the slots whose home may have a decision, but was not collected.
+  // nothing. Returns the slots with a lock whose home may have a decision, but was not collected.
   // DATA_LOSS: an outcome does not fit its loan, although no group is stale.
   absl::StatusOr<exec::SlotSet> Settle(const GroupPoint& lender, storage::Engine& engine);
 

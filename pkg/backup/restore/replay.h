@@ -39,7 +39,8 @@ absl::Status CheckScratchRoom(uint64_t bytes, const ReplayOptions& options);
 absl::Status CheckScratchRoom(uint64_t bytes, FileSystem& fs, const std::string& dir,
                               int keep_free_percent);
 
-// Its lent slots may lack a committed transaction. ReplayPoint (point_replay.h) adds those.
+// Its locked keys and slots may lack a committed transaction, which ReplayPoint (point_replay.h)
+// adds.
 class ReplayedGroup {
  public:
   // DATA_LOSS names the object that is damaged, or says how the state differs from the servers'.

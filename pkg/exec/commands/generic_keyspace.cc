@@ -24,9 +24,9 @@ uint64_t SumOfKeys(const std::vector<PartitionCounts>& partitions) {
 
 // Returns at least those of `slots` that have keys, or none if a run lacks something. Outside a
 // run it reads the counts of all slots, because scripts pay for those reads.
-absl::StatusOr<std::vector<PartitionCounts>> PartitionsToWalk(
-    Call& call, shard::SlotSpan slots, std::optional<std::string_view> prefix) {
-  KDB_ASSIGN_OR_RETURN(const bool known, CanWalk(call, slots, prefix));
+absl::StatusOr<std::vector<PartitionCounts>> PartitionsToWalk(Call& call, shard::SlotSpan slots,
+                                                              std::optional<NameFilter> names) {
+  KDB_ASSIGN_OR_RETURN(const bool known, CanWalk(call, slots, names));
   if (!known) return std::vector<PartitionCounts>();
   return FilledPartitions(call.env, call.env.database,
                           call.env.borrowing == nullptr ? shard::SlotSpan() : slots);
@@ -98,12 +98,14 @@ absl::Status FlushDatabase(Environment& env, uint8_t database) {
   return absl::OkStatus();
 }
 
-// A flush also reaches slots that its op does not name. If one is lent, the op is sent again later.
-bool MeetsLoan(Call& call, const SlotSet& slots) {
-  const SlotSet lent = slots & call.env.owned & call.env.lent;
-  if (lent.none()) return false;
+// A flush also reaches slots that its op does not name. If one has a lock, the op is sent again.
+bool MeetsLoan(Call& call, redis::DatabaseSet databases) {
+  SlotSet locked = call.env.lent;
+  if (databases[0] && call.env.locked != nullptr) locked |= call.env.locked->slots();
+  locked &= SlotsOf(databases) & call.env.owned;
+  if (locked.none()) return false;
   shard::Slot slot = 0;
-  while (!lent[slot]) ++slot;
+  while (!locked[slot]) ++slot;
   call.stop = {Stop::Cause::kFrozen, slot};
   return true;
 }
@@ -115,7 +117,7 @@ absl::Status Flush(Call& call) {
   KDB_RETURN_IF_ERROR(args.End());
   const redis::DatabaseSet databases =
       redis::WholeDatabases(call.command, call.args, call.env.database);
-  if (MeetsLoan(call, SlotsOf(databases))) return ClientError("ERR a slot is lent");
+  if (MeetsLoan(call, databases)) return ClientError("ERR a slot is lent");
   ++*call.env.rev;
   if (call.env.outbox != nullptr) call.env.outbox->NoteAllChanged();
   for (uint8_t database = 0; database < redis::kDatabases; ++database) {
@@ -170,7 +172,8 @@ absl::Status Keys(Call& call) {
                                       : shard::SlotsOfPrefix(prefix, database);
   KeyWalk walk(call.env, RecordKind::kHead);
   Elements keys;
-  KDB_ASSIGN_OR_RETURN(const auto filled, PartitionsToWalk(call, slots, prefix));
+  KDB_ASSIGN_OR_RETURN(const auto filled,
+                       PartitionsToWalk(call, slots, NameFilter{prefix, call.args[1]}));
   for (const PartitionCounts& counts : filled) {
     if (!slots.contains(counts.partition.slot)) continue;
     KDB_ASSIGN_OR_RETURN(
@@ -215,8 +218,9 @@ absl::Status RandomKey(Call& call) {
   std::string from, key;
   ScanKey(filled[at].partition, random.Next() & kHash48Max, {}, &from);
   for (size_t round = 0; round <= filled.size(); ++round) {
-    KDB_ASSIGN_OR_RETURN(const bool known,
-                         CanWalk(call, shard::SlotSpan::Only(filled[at].partition.slot), ""));
+    KDB_ASSIGN_OR_RETURN(
+        const bool known,
+        CanWalk(call, shard::SlotSpan::Only(filled[at].partition.slot), NameFilter()));
     if (!known) break;
     KDB_ASSIGN_OR_RETURN(bool found, FirstLive(call, filled[at].partition, from, &key));
     if (found) {

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "pkg/exec/budget.h"
 #include "pkg/exec/call.h"
 #include "pkg/exec/commands/key_walk.h"
 #include "pkg/exec/commands/priced_glob.h"
@@ -18,6 +19,9 @@ namespace {
 constexpr int kHashBits = redis::kCursorSlotShift;
 // A larger COUNT means this: one call's work is bounded.
 constexpr int64_t kMaxVisits = 10000;
+// A script's call may visit this many keys to find COUNT matches. With ten visits for each call, a
+// loop over a million keys would use up the script's steps.
+constexpr int64_t kVisitsInScript = 1000;
 // A call ends with the key that takes its keys beyond this, as if COUNT had been smaller.
 constexpr size_t kMaxPageBytes = 4 << 20;
 
@@ -36,6 +40,9 @@ class Scanner {
  public:
   Scanner(Call& call, const redis::ScanOptions& options)
       : call_(call), options_(options), visits_left_(std::min(options.count, kMaxVisits)) {
+    if (call.env.metered && call.env.level >= kPatternLevel) {
+      spare_visits_ = kVisitsInScript - visits_left_;
+    }
     bool exact = false;
     if (LendersOf(call.env) != nullptr) prefix_ = redis::GlobPrefix(options.match, &exact);
   }
@@ -47,14 +54,16 @@ class Scanner {
     const uint8_t database = call_.env.database;
     const uint64_t end = database == 0 ? shard::kSlots : shard::SlotOfDatabase(database) + 1;
     const shard::SlotSpan matching = shard::SlotsOfPrefix(prefix_, database);
+    const NameFilter names{prefix_, options_.match};
     for (uint64_t slot = *cursor >> kHashBits; slot < end; ++slot, hash = 0) {
       *cursor = slot << kHashBits | hash;
       const Partition partition(static_cast<shard::Slot>(slot), database);
       if (!matching.contains(partition.slot)) continue;
+      if (borrowed_keys_ > kMaxVisits) return absl::OkStatus();
       KDB_ASSIGN_OR_RETURN(const bool known,
-                           CanWalk(call_, shard::SlotSpan::Only(partition.slot), prefix_));
+                           CanWalk(call_, shard::SlotSpan::Only(partition.slot), names));
       if (!known) {
-        LendersOf(call_.env)->ScanAhead(partition, prefix_);
+        LendersOf(call_.env)->ScanAhead(partition, names);
         break;
       }
       if (!call_.env.owned[slot] && SkipsOtherGroups(call_.env)) continue;
@@ -65,6 +74,7 @@ class Scanner {
         *cursor = slot << kHashBits | hash;
         return absl::OkStatus();
       }
+      CountBorrowedKeys(partition.slot);
     }
     *cursor = 0;
     return absl::OkStatus();
@@ -76,6 +86,13 @@ class Scanner {
   // A page ends only between keys whose places differ.
   uint64_t PlaceOf(uint64_t hash) const {
     return KnowsShortCursors(call_.env) ? redis::RoundCursorDown(hash) : hash;
+  }
+
+  // A lender compares all keys of its slot with the pattern, but this call sees only the matches.
+  void CountBorrowedKeys(shard::Slot slot) {
+    const Lenders* lenders = LendersOf(call_.env);
+    if (lenders == nullptr || call_.env.level < kPatternLevel || !lenders->IsBorrowed(slot)) return;
+    borrowed_keys_ += static_cast<int64_t>(call_.env.counts.Keys(slot));
   }
 
   // From *hash on. False when it stopped early, at *hash.
@@ -101,7 +118,10 @@ class Scanner {
   }
 
   absl::Status Visit(std::string_view key) {
-    if (!PricedGlobMatch(call_.keys.work(), options_.match, key)) return absl::OkStatus();
+    if (!PricedGlobMatch(call_.keys.work(), options_.match, key)) {
+      if (spare_visits_ > 0) UseSpareVisit();
+      return absl::OkStatus();
+    }
     KDB_RETURN_IF_ERROR(call_.keys.Find(key, &entry_));
     if (!entry_.found()) return absl::OkStatus();
     if (options_.type.empty() ||
@@ -113,10 +133,18 @@ class Scanner {
     return absl::OkStatus();
   }
 
+  void UseSpareVisit() {
+    --spare_visits_;
+    if (bytes_ <= kMaxPageBytes) ++visits_left_;
+    call_.keys.work().Spend(kStepsPerKeyScanned);
+  }
+
   Call& call_;
   const redis::ScanOptions& options_;
   int64_t visits_left_;
-  std::string prefix_;  // of the keys that a run borrows; empty outside a run
+  int64_t borrowed_keys_ = 0;
+  int64_t spare_visits_ = 0;  // for keys that do not match
+  std::string prefix_;        // of the keys that a run borrows; empty outside a run
   KeyWalk walk_{call_.env, RecordKind::kScan};
   Entry entry_;
   std::vector<std::string> keys_;

@@ -4,19 +4,19 @@
 
 namespace kdb::exec {
 
-absl::StatusOr<bool> CanWalk(Call& call, shard::SlotSpan slots,
-                             std::optional<std::string_view> prefix) {
+absl::StatusOr<bool> CanWalk(Call& call, shard::SlotSpan slots, std::optional<NameFilter> names) {
   constexpr int64_t kStepsPerSlot = 50;
   const Environment& env = call.env;
   Lenders* lenders = LendersOf(env);
   if (lenders == nullptr) return true;
   call.keys.work().Spend(kStepsPerSlot * (slots.end - slots.first));
-  KDB_ASSIGN_OR_RETURN(const bool known, prefix ? lenders->NeedNames(slots, env.database, *prefix)
-                                                : lenders->NeedCounts(slots));
+  KDB_ASSIGN_OR_RETURN(const bool known, names ? lenders->NeedNames(slots, env.database, *names)
+                                               : lenders->NeedCounts(slots));
   for (shard::Slot slot = slots.first; slot < slots.end; ++slot) {
-    if (env.owned[slot] && !env.lent[slot]) continue;
+    const bool locked = HasLock(env, slot, env.database);
+    if (env.owned[slot] && !locked) continue;
     call.stop.cause = Stop::Cause::kFrozen;
-    if (env.lent[slot]) call.stop.slot = slot;
+    if (locked) call.stop.slot = slot;
     return false;
   }
   return known;

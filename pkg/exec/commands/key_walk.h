@@ -11,10 +11,9 @@
 
 namespace kdb::exec {
 
-// Whether the command can see the counts of these slots, and with a prefix also the keys that begin
-// with it. That is always so outside a run. After false, the command's reply is not used.
-absl::StatusOr<bool> CanWalk(Call& call, shard::SlotSpan slots,
-                             std::optional<std::string_view> prefix);
+// Whether the command can see the counts of these slots, and with a filter also the keys that pass
+// it. That is always so outside a run. After false, the command's reply is not used.
+absl::StatusOr<bool> CanWalk(Call& call, shard::SlotSpan slots, std::optional<NameFilter> names);
 
 // Hands out iterators over the heads or the scan index, for one partition after the other.
 class KeyWalk {

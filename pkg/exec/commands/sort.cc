@@ -119,9 +119,10 @@ class Sorter {
       call_.stop.cause = Stop::Cause::kElsewhere;
       return ClientError("ERR BY or GET of SORT names a key outside the slots of its op");
     }
-    if (env.owned[slot] && !env.lent[slot]) return absl::OkStatus();
-    if (env.lent[slot]) call_.stop.slot = slot;
-    const bool waits = env.frozen[slot] || env.lent[slot];
+    const bool locked = env.lent[slot] || IsLocked(env, key, env.database, slot);
+    if (env.owned[slot] && !locked) return absl::OkStatus();
+    if (locked) call_.stop.slot = slot;
+    const bool waits = env.frozen[slot] || locked;
     call_.stop.cause = waits ? Stop::Cause::kFrozen : Stop::Cause::kElsewhere;
     return ClientError(
         "ERR BY or GET of SORT names a key of another shard group; nothing was written. Give the "

@@ -48,12 +48,14 @@ absl::StatusOr<uint64_t> ReadBucket(const Environment& env, uint8_t database,
 }  // namespace
 
 void ForEachSlot(const Environment& env, const redis::Command& command, redis::ArgSpan args,
-                 std::vector<int>* positions, absl::FunctionRef<void(shard::Slot)> visit) {
+                 std::vector<int>* positions,
+                 absl::FunctionRef<void(shard::Slot, bool locked)> visit) {
   redis::KeyPositions(command, args, positions);
   const bool one_database = DatabasesOf(env) == 1;
   redis::ForEachKey(command, args, *positions, env.database,
                     [&](std::string_view key, uint8_t database) {
-                      visit(shard::SlotOf(key, one_database ? 0 : database));
+                      const shard::Slot slot = shard::SlotOf(key, one_database ? 0 : database);
+                      visit(slot, IsLocked(env, key, database, slot));
                     });
 }
 

@@ -20,9 +20,11 @@ inline uint8_t DatabasesOf(const Environment& env) {
   return env.level >= kCollectionLevel ? redis::kDatabases : 1;
 }
 
-// The slots that a command needs besides those of whole databases. `positions` is scratch space.
+// Visits the slot of each key that a command names, and tells whether the key is locked.
+// `positions` is scratch space.
 void ForEachSlot(const Environment& env, const redis::Command& command, redis::ArgSpan args,
-                 std::vector<int>* positions, absl::FunctionRef<void(shard::Slot)> visit);
+                 std::vector<int>* positions,
+                 absl::FunctionRef<void(shard::Slot, bool locked)> visit);
 // The slots of these databases.
 SlotSet SlotsOf(redis::DatabaseSet databases);
 

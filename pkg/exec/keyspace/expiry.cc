@@ -15,8 +15,9 @@ namespace {
 absl::Status DueKeys(const Environment& env, Partition partition, size_t limit,
                      std::vector<DueKey>* keys) {
   const ExpiryIndex index{env.reader, partition, RecordKind::kExpiry};
-  KDB_ASSIGN_OR_RETURN(DueRecords due, index.Due(env.expiries->of(partition), HiddenUntil(env),
-                                                 limit - keys->size()));
+  KDB_ASSIGN_OR_RETURN(DueRecords due,
+                       index.DueAndFree(env.expiries->of(partition), HiddenUntil(env),
+                                        limit - keys->size(), env.locked));
   for (DueRecord& record : due.records)
     keys->push_back({std::move(record.key), partition.database});
   env.expiries->Found(partition, due.next_ms);

@@ -35,8 +35,8 @@ absl::StatusOr<size_t> DeleteFieldsOf(Environment& env, Partition partition, con
 absl::StatusOr<size_t> DeleteFieldsIn(Environment& env, Partition partition, size_t limit,
                                       size_t budget_bytes) {
   const ExpiryIndex index{env.reader, partition, RecordKind::kFieldExpiry};
-  KDB_ASSIGN_OR_RETURN(const DueRecords due,
-                       index.Due(env.expiries->of_fields(partition), HiddenUntil(env), limit));
+  KDB_ASSIGN_OR_RETURN(const DueRecords due, index.DueAndFree(env.expiries->of_fields(partition),
+                                                              HiddenUntil(env), limit, env.locked));
   env.expiries->FoundFields(partition, due.next_ms);
   size_t used = 0;
   for (const DueRecord& hash : due.records) {

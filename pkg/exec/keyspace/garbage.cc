@@ -35,11 +35,11 @@ absl::StatusOr<uint64_t> Depth(const storage::Reader& reader, Partition partitio
   return depth;
 }
 
-void SetDepth(Environment& env, Partition partition, uint64_t depth) {
-  if (depth == 0) return env.writer->Delete(KeyOf(partition, 0));
+void SetDepth(storage::Overlay& writer, Partition partition, uint64_t depth) {
+  if (depth == 0) return writer.Delete(KeyOf(partition, 0));
   std::string bytes;
   AppendVarint(bytes, depth);
-  env.writer->Put(KeyOf(partition, 0), bytes);
+  writer.Put(KeyOf(partition, 0), bytes);
 }
 
 void DeletePage(Environment& env, Partition partition, uint64_t generation, uint64_t number) {
@@ -87,7 +87,7 @@ absl::Status Collect(Environment& env, Partition partition, size_t* pages) {
     KDB_RETURN_IF_ERROR(DeletePages(env, partition, garbage, pages));
     if (garbage.subtrees.empty()) {
       env.writer->Delete(key);
-      SetDepth(env, partition, --depth);
+      SetDepth(*env.writer, partition, --depth);
     } else {
       env.writer->Put(key, EncodeGarbage(garbage));
     }
@@ -126,10 +126,15 @@ absl::Status Discard(Environment& env, Partition partition, const Garbage& garba
     for (const Subtree& leaf : subtrees) DeletePage(env, partition, garbage.generation, leaf.page);
     return absl::OkStatus();
   }
-  KDB_ASSIGN_OR_RETURN(const uint64_t depth, Depth(env.reader, partition));
-  env.writer->Put(KeyOf(partition, depth + 1), EncodeGarbage(garbage));
-  SetDepth(env, partition, depth + 1);
+  KDB_RETURN_IF_ERROR(PushGarbage(*env.writer, partition, EncodeGarbage(garbage)));
   env.expiries->SetGarbage(partition, true);
+  return absl::OkStatus();
+}
+
+absl::Status PushGarbage(storage::Overlay& writer, Partition partition, std::string_view record) {
+  KDB_ASSIGN_OR_RETURN(const uint64_t depth, Depth(writer, partition));
+  writer.Put(KeyOf(partition, depth + 1), record);
+  SetDepth(writer, partition, depth + 1);
   return absl::OkStatus();
 }
 

@@ -23,6 +23,8 @@ bool DecodeGarbage(std::string_view bytes, Garbage* garbage);
 
 // Deletes a few leaves at once, and leaves anything more for CollectGarbage.
 absl::Status Discard(Environment& env, Partition partition, const Garbage& garbage);
+// Adds an encoded garbage record to those of the partition.
+absl::Status PushGarbage(storage::Overlay& writer, Partition partition, std::string_view record);
 // Discards all pages below a head's root.
 absl::Status DiscardTree(Environment& env, Partition partition, std::string_view payload);
 

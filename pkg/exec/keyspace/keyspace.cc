@@ -109,7 +109,8 @@ void Keyspace::Place(const Entry& entry, std::string_view value, Head* head) {
     return;
   }
   // Not the head's rev: a command may write several keys of a slot.
-  head->generation = before.apart() ? before.generation : ++*env_.rev;
+  head->generation =
+      before.apart() ? before.generation : NewGeneration(env_, entry.partition_.slot);
   head->bytes_apart = before.bytes_apart;
   StringChunks(env_, entry.partition_, *head).Replace(value);
   head->bytes_apart = value.size();

@@ -248,7 +248,9 @@ void Tree::WritePages(const Node& node) {
 
 absl::Status Tree::Save(std::string* payload) {
   Environment& env = work_.env();
-  if (meta_.generation == 0 && root_.page.height() > 0) meta_.generation = ++*env.rev;
+  if (meta_.generation == 0 && root_.page.height() > 0) {
+    meta_.generation = NewGeneration(env, partition_.slot);
+  }
   WritePages(root_);
   for (const uint64_t number : dropped_pages_) {
     PageKey(partition_, meta_.generation, number, &key_);

@@ -118,7 +118,7 @@ std::string CopyTree(Work& work, Partition from, Partition to, std::string_view 
     Work::Fail(MissedRecord());
   }
   if (work.env().step == nullptr) work.Expect(LeastBytes(work, from, payload));
-  if (done->generation == 0) done->generation = ++*work.env().rev;
+  if (done->generation == 0) done->generation = NewGeneration(work.env(), to.slot);
   TreeCopy copy{work, from, to, root.generation, done->generation, done->subtrees.empty()};
   for (const Subtree& subtree : done->subtrees) copy.skipped += subtree.count;
   PageReader reader(root.page);

@@ -34,7 +34,6 @@ constexpr std::string_view kNotHere =
 // Of what a script writes: all is in memory until the log entry is applied.
 constexpr size_t kMaxWrittenBytes = 128 << 20;
 constexpr uint64_t kStepsOfKeys = 64 * kStepsPerKeyMatched;  // KEYS asks every 64 keys
-constexpr uint64_t kStepsOfVisit = 100;                      // of one key, by SCAN
 constexpr uint64_t kStepsOfWalk = 20'000;                    // of a command that looks at all slots
 constexpr uint64_t kRuleBytesPerStep = 32;
 constexpr uint64_t kRefusedBytesPerStep = 16;
@@ -73,7 +72,7 @@ void SpendWork(const redis::Command& command, std::span<const std::string_view> 
     constexpr int64_t kMaxCount = 10'000;
     const absl::StatusOr<redis::ScanOptions> options = redis::ParseScan(args);
     const int64_t visits = options.ok() ? std::min(options->count, kMaxCount) : 0;
-    meter.TrySpend(kStepsOfWalk + static_cast<uint64_t>(visits) * kStepsOfVisit);
+    meter.TrySpend(kStepsOfWalk + static_cast<uint64_t>(visits * kStepsPerKeyScanned));
   }
 }
 
@@ -169,15 +168,17 @@ Stop::Cause ScriptHost::Locate(const redis::Command& command,
     return env_.subscribers.has_value() ? Cause::kNone : Cause::kDeferred;
   }
   Cause cause = Cause::kNone;
-  ForEachSlot(env_, command, args, &positions_, [&](shard::Slot slot) { NeedSlot(slot, &cause); });
+  ForEachSlot(env_, command, args, &positions_,
+              [&](shard::Slot slot, bool locked) { NeedSlot(slot, locked, &cause); });
   return undeclared_ && env_.confined ? Cause::kElsewhere : cause;
 }
 
-void ScriptHost::NeedSlot(shard::Slot slot, Cause* cause) {
+void ScriptHost::NeedSlot(shard::Slot slot, bool key_is_locked, Cause* cause) {
   undeclared_ |= env_.declared != nullptr && !(*env_.declared)[slot];
-  if (env_.owned[slot] && !env_.lent[slot]) return;
-  if (env_.lent[slot]) stop_.slot = slot;
-  const bool waits = env_.frozen[slot] || env_.lent[slot];
+  const bool locked = key_is_locked || env_.lent[slot];
+  if (env_.owned[slot] && !locked) return;
+  if (locked) stop_.slot = slot;
+  const bool waits = env_.frozen[slot] || locked;
   if (*cause != Cause::kElsewhere) *cause = waits ? Cause::kFrozen : Cause::kElsewhere;
 }
 
@@ -198,7 +199,7 @@ Stop::Cause ScriptHost::LocateWalk(const redis::Command& command, redis::Databas
   }
   Cause cause = Cause::kNone;
   for (uint8_t database = 1; database < redis::kDatabases; ++database) {
-    if (whole[database]) NeedSlot(shard::SlotOfDatabase(database), &cause);
+    if (whole[database]) NeedSlot(shard::SlotOfDatabase(database), /*key_is_locked=*/false, &cause);
   }
   return cause == Cause::kElsewhere && env_.level >= kLoanLevel ? spread() : cause;
 }

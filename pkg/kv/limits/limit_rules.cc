@@ -19,10 +19,10 @@ bool TakeDatabase(uint8_t database, Ledger& ledger, exec::Environment& env) {
   if (!env.owned[slot]) return false;
   const exec::SlotSet slots = exec::SlotSet().set(slot);
   if (env.lent[slot]) {
-    ledger.Claim({kClaimantOfLimits, env.now_ms}, slots, env.now_ms, *env.writer);
+    ledger.Claim({kClaimantOfLimits, env.now_ms}, slots, {}, env.now_ms, *env.writer);
     return false;
   }
-  ledger.Release(kClaimantOfLimits, slots, env.now_ms, *env.writer);
+  ledger.claims().Release(kClaimantOfLimits, slots, {}, env.now_ms, *env.writer);
   return true;
 }
 

@@ -1,6 +1,7 @@
 // BorrowedReader's part in KEYS, SCAN, DBSIZE and RANDOMKEY.
 #include <algorithm>
 #include <iterator>
+#include <utility>
 
 #include "pkg/base/mutant.h"
 #include "pkg/base/status.h"
@@ -43,6 +44,10 @@ size_t SlotsAhead(size_t listed, size_t names) {
 void BorrowedReader::AddPrefix(const wire::Want& want) {
   std::string key;
   exec::HeadKey({want.slot, want.database}, want.key, &key);
+  if (want.kind == wire::WantKind::kMatches) {
+    patterns_.insert(std::move(key));
+    return;
+  }
   if (IsListed(key)) return;
   auto longer = std::next(prefixes_.insert(key).first);
   while (longer != prefixes_.end() && longer->starts_with(key)) longer = prefixes_.erase(longer);
@@ -52,6 +57,23 @@ bool BorrowedReader::IsListed(std::string_view key) const {
   const auto after = prefixes_.upper_bound(key);
   return after != prefixes_.begin() && key.starts_with(*std::prev(after));
 }
+
+// A prefix is better if it selects the same keys, because it also tells which keys are absent.
+std::optional<BorrowedReader::Missed> BorrowedReader::LackOf(exec::Partition partition,
+                                                             const exec::NameFilter& names) const {
+  std::string key = WantedPrefix(partition, names.prefix);
+  if (IsListed(key)) return std::nullopt;
+  std::string_view rest = names.pattern;
+  if (rest.starts_with(names.prefix)) rest.remove_prefix(names.prefix.size());
+  if (!allows_patterns_ || rest == "*" || names.pattern.size() > wire::kMaxPrefixBytes) {
+    return Missed{op_, std::move(key), Scope::kPrefix};
+  }
+  key = WantedPrefix(partition, names.pattern);
+  if (patterns_.contains(key)) return std::nullopt;
+  return Missed{op_, std::move(key), Scope::kPattern};
+}
+
+void BorrowedReader::MissSlot(shard::Slot slot) { NoteMiss(op_, RecordForCounts(slot)); }
 
 absl::StatusOr<bool> BorrowedReader::NeedCounts(shard::SlotSpan slots) {
   bool known = true;
@@ -65,13 +87,14 @@ absl::StatusOr<bool> BorrowedReader::NeedCounts(shard::SlotSpan slots) {
 }
 
 absl::StatusOr<bool> BorrowedReader::NeedNames(shard::SlotSpan slots, uint8_t database,
-                                               std::string_view prefix) {
+                                               const exec::NameFilter& names) {
   bool known = true;
   for (shard::Slot slot = slots.first; slot < slots.end; ++slot) {
-    const std::string key = WantedPrefix({slot, database}, prefix);
-    if (held_[slot] || IsListed(key) || KDB_MUTANT(prefix_skips_lender)) continue;
+    if (held_[slot] || KDB_MUTANT(prefix_skips_lender)) continue;
+    const std::optional<Missed> lack = LackOf({slot, database}, names);
+    if (!lack) continue;
     known = false;
-    KDB_RETURN_IF_ERROR(Miss(key, /*is_prefix=*/true));
+    KDB_RETURN_IF_ERROR(Miss(lack->key, lack->scope));
   }
   return NeedHomes(slots, known);
 }
@@ -90,19 +113,20 @@ absl::StatusOr<bool> BorrowedReader::NeedHomes(shard::SlotSpan slots, bool known
 }
 
 // One page of a large database needs one slot. A whole scan of a small one misses in five runs.
-void BorrowedReader::ScanAhead(exec::Partition partition, std::string_view prefix) {
-  const shard::SlotSpan slots = shard::SlotsOfPrefix(prefix, partition.database);
+void BorrowedReader::ScanAhead(exec::Partition partition, const exec::NameFilter& names) {
+  const shard::SlotSpan slots = shard::SlotsOfPrefix(names.prefix, partition.database);
   // An error only says that the list of misses is full. The run has missed, and keeps nothing.
   if (lent_[partition.slot]) return NeedHomes(slots, /*known=*/false).IgnoreError();
   size_t listed = 0;
   for (shard::Slot slot = slots.first; slot < slots.end; ++slot) {
-    if (IsListed(WantedPrefix({slot, partition.database}, prefix))) ++listed;
+    if (!LackOf({slot, partition.database}, names)) ++listed;
   }
   size_t left = SlotsAhead(listed, SortedHeads().size());
   for (shard::Slot slot = partition.slot; slot < slots.end && left > 0; ++slot) {
-    const std::string key = WantedPrefix({slot, partition.database}, prefix);
-    if (slot == partition.slot || held_[slot] || IsListed(key)) continue;
-    NoteMiss(op_, key, /*is_prefix=*/true);
+    if (slot == partition.slot || held_[slot]) continue;
+    const std::optional<Missed> lack = LackOf({slot, partition.database}, names);
+    if (!lack) continue;
+    NoteMiss(op_, lack->key, lack->scope);
     --left;
   }
 }

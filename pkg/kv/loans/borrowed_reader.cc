@@ -22,10 +22,6 @@ constexpr size_t kMostRecordsAhead = 16'384;
 
 bool IsPage(std::string_view key) { return exec::KindOfRecord(key) == exec::RecordKind::kPage; }
 
-bool IsPartOfValue(std::string_view key) {
-  return IsPage(key) || exec::KindOfRecord(key) == exec::RecordKind::kElement;
-}
-
 }  // namespace
 
 void BorrowedReader::Add(const wire::Change& record) {
@@ -54,6 +50,7 @@ absl::StatusOr<std::optional<std::string_view>> BorrowedReader::GetBorrowed(
   const auto stub = stubs_.find(key);
   if (stub != stubs_.end() && allows_stubs_) return std::optional(stub->second);
   if (stub == stubs_.end() && IsListed(key)) return std::nullopt;
+  if (only_keys_ && exec::KindOfRecord(key) == exec::RecordKind::kGarbage) return std::nullopt;
   KDB_RETURN_IF_ERROR(Miss(key));
   if (exec::KindOfRecord(key) == exec::RecordKind::kHead) return std::nullopt;
   return exec::MissedRecord();
@@ -83,20 +80,20 @@ absl::StatusOr<bool> BorrowedReader::GetHomes(std::string_view key, std::string*
 }
 
 // A script may loop on the made-up reply, so repeats count, too.
-absl::Status BorrowedReader::Miss(std::string_view key, bool is_prefix) const {
+absl::Status BorrowedReader::Miss(std::string_view key, Scope scope) const {
   if (missed_bytes_ > kMaxMissedBytes || repeated_misses_ > kMaxRepeatedMisses) {
     return absl::ResourceExhaustedError("the run has missed enough");
   }
-  if (!NoteMiss(op_, key, is_prefix)) ++repeated_misses_;
+  if (!NoteMiss(op_, key, scope)) ++repeated_misses_;
   return absl::OkStatus();
 }
 
-bool BorrowedReader::NoteMiss(size_t op, std::string_view key, bool is_prefix) const {
+bool BorrowedReader::NoteMiss(size_t op, std::string_view key, Scope scope) const {
   constexpr size_t kExtraBytesOfPrefix = 16;  // it costs the lender a seek
-  auto& noted = is_prefix ? missed_prefixes_ : missed_keys_;
+  auto& noted = missed_keys_[static_cast<size_t>(scope)];
   if (noted.contains(key)) return false;
-  noted.insert(misses_.emplace_back(Missed{op, std::string(key), is_prefix}).key);
-  missed_bytes_ += key.size() + (is_prefix ? kExtraBytesOfPrefix : 0);
+  noted.insert(misses_.emplace_back(Missed{op, std::string(key), scope}).key);
+  missed_bytes_ += key.size() + (scope == Scope::kRecord ? 0 : kExtraBytesOfPrefix);
   return true;
 }
 
@@ -104,16 +101,28 @@ std::vector<wire::Miss> BorrowedReader::TakeMisses() {
   ReadAhead();
   std::vector<wire::Miss> misses;
   misses.reserve(misses_.size());
-  for (const auto& [op, key, is_prefix] : misses_) {
+  for (const auto& [op, key, scope] : misses_) {
     const exec::Partition partition = PartitionOfRecord(key);
     wire::Want want{partition.slot, partition.database, wire::WantKind::kRecord, key};
     if (walks() && exec::KindOfRecord(key) == exec::RecordKind::kHead) {
-      want.kind = is_prefix ? wire::WantKind::kNames : wire::WantKind::kKey;
+      want.kind = scope == Scope::kRecord   ? wire::WantKind::kKey
+                  : scope == Scope::kPrefix ? wire::WantKind::kNames
+                                            : wire::WantKind::kMatches;
       want.key.remove_prefix(exec::kKeyPrefixBytes);
     }
     misses.push_back({op, want});
   }
   return misses;
+}
+
+// A stub shows that its key is locked, so the lender can send the whole head.
+std::vector<uint64_t> BorrowedReader::OpsThatNeedSlots() const {
+  std::vector<uint64_t> ops;
+  for (const auto& [op, key, scope] : misses_) {
+    const bool is_locked = scope == Scope::kRecord && (IsPartOfValue(key) || stubs_.contains(key));
+    if (!is_locked && (ops.empty() || ops.back() != op)) ops.push_back(op);
+  }
+  return ops;
 }
 
 // A command stops at its first miss, so one that reads a whole value would need a run for each

@@ -1,45 +1,33 @@
 #include "pkg/kv/loans/ledger.h"
 
-#include <algorithm>
+#include <array>
+#include <iterator>
+#include <numeric>
+#include <utility>
 
-#include "absl/functional/function_ref.h"
 #include "pkg/base/coding.h"
 #include "pkg/base/damage.h"
-#include "pkg/base/mutant.h"
 #include "pkg/base/status.h"
+#include "pkg/kv/loans/ledger_records.h"
 
 namespace kdb::kv {
 namespace {
 
-constexpr uint8_t kLedgerVersion = 1;
+constexpr size_t kWordsOfLoanId = 4;
 
-// The byte after the system slot.
-enum class LedgerRecord : uint8_t { kTotals = 7, kLoan = 8, kDecision = 9, kOutcome, kClaim };
-
-std::string LedgerKey(LedgerRecord kind) {
-  std::string key;
-  AppendBig(key, shard::kSystemSlot);
-  AppendLittle(key, kind);
-  return key;
+std::array<uint64_t, kWordsOfLoanId> WordsOf(const wire::LoanId& id) {
+  return {id.home, static_cast<uint64_t>(id.deadline_ms), id.high, id.low};
 }
 
-std::string LedgerKey(LedgerRecord kind, const wire::LoanId& id) {
+std::string RecordKeyOf(LedgerRecord kind, const wire::LoanId& id) {
   std::string key = LedgerKey(kind);
-  for (const uint64_t word : {id.home, static_cast<uint64_t>(id.deadline_ms), id.high, id.low}) {
-    AppendBig(key, word);
-  }
+  for (const uint64_t word : WordsOf(id)) AppendBig(key, word);
   return key;
 }
 
 std::string OutcomeKey(const wire::LoanId& id, uint64_t lender) {
-  std::string key = LedgerKey(LedgerRecord::kOutcome, id);
+  std::string key = RecordKeyOf(LedgerRecord::kOutcome, id);
   AppendBig(key, lender);
-  return key;
-}
-
-std::string ClaimKey(shard::Slot slot) {
-  std::string key = LedgerKey(LedgerRecord::kClaim);
-  AppendBig(key, slot);
   return key;
 }
 
@@ -48,106 +36,125 @@ wire::LoanId TakeLoanId(ByteReader& key) {
           key.Big<uint64_t>()};
 }
 
-// Every value but an outcome is the version and then varints.
-std::string EncodeNumbers(std::span<const uint64_t> numbers) {
-  std::string out;
-  AppendLittle(out, kLedgerVersion);
-  for (const uint64_t number : numbers) AppendVarint(out, number);
-  return out;
-}
-
-absl::Status BadLedgerRecord(std::string_view bytes) {
-  return BadRecord("record of a loan", bytes, kLedgerVersion);
-}
-
-// The result is not empty.
-absl::StatusOr<std::vector<uint64_t>> DecodeNumbers(std::string_view bytes) {
-  ByteReader in(bytes);
-  const auto version = in.Little<uint8_t>();
-  std::vector<uint64_t> numbers;
-  while (in.ok() && !in.done()) numbers.push_back(in.Varint());
-  if (!in.ok() || version != kLedgerVersion || numbers.empty()) return BadLedgerRecord(bytes);
-  return numbers;
-}
-
-// A loan and the totals are each one number and then slots.
-std::string EncodeWithSlots(uint64_t first, const exec::SlotSet& slots) {
-  std::vector<uint64_t> numbers{first};
+void AppendSlotNumbers(const exec::SlotSet& slots, std::vector<uint64_t>& numbers) {
   for (size_t slot = 0, left = slots.count(); left > 0; ++slot) {
     if (!slots[slot]) continue;
     numbers.push_back(slot);
     --left;
   }
-  return EncodeNumbers(numbers);
 }
 
-absl::StatusOr<uint64_t> DecodeWithSlots(std::string_view bytes, exec::SlotSet* slots) {
-  KDB_ASSIGN_OR_RETURN(const std::vector<uint64_t> numbers, DecodeNumbers(bytes));
-  for (const uint64_t slot : std::span(numbers).subspan(1)) {
-    if (slot >= shard::kSlots) return BadLedgerRecord(bytes);
+// False: a number is no slot.
+bool TakeSlotNumbers(std::span<const uint64_t> numbers, exec::SlotSet* slots) {
+  for (const uint64_t slot : numbers) {
+    if (slot >= shard::kSlots) return false;
     slots->set(slot);
   }
-  return numbers.front();
+  return true;
+}
+
+std::string EncodeLoan(const Loan& loan) {
+  LedgerValue value{loan.keys.empty() ? LedgerVersion::kSlots : LedgerVersion::kKeys,
+                    {static_cast<uint64_t>(loan.since_ms)}};
+  AppendSlotNumbers(loan.slots, value.numbers);
+  const std::vector<shard::KeyId>& ids = loan.keys.ids();
+  std::adjacent_difference(ids.begin(), ids.end(), std::back_inserter(value.numbers));
+  return EncodeLedgerValue(value);
 }
 
 absl::Status DecodeLoan(std::string_view bytes, Loan* loan) {
-  KDB_ASSIGN_OR_RETURN(const uint64_t since_ms, DecodeWithSlots(bytes, &loan->slots));
-  loan->since_ms = static_cast<int64_t>(since_ms);
+  KDB_ASSIGN_OR_RETURN(LedgerValue value, DecodeLedgerValue(bytes));
+  loan->since_ms = static_cast<int64_t>(value.numbers.front());
+  const std::span<uint64_t> rest = std::span(value.numbers).subspan(1);
+  if (value.version == LedgerVersion::kSlots) {
+    return TakeSlotNumbers(rest, &loan->slots) ? absl::OkStatus() : BadLedgerRecord(bytes);
+  }
+  std::partial_sum(rest.begin(), rest.end(), rest.begin());
+  std::optional<shard::KeySet> keys = shard::KeySet::Parse(rest);
+  if (!keys || keys->empty()) return BadLedgerRecord(bytes);
+  loan->keys = *std::move(keys);
   return absl::OkStatus();
 }
 
-// Returns the count of steps.
-absl::StatusOr<uint64_t> ReadLedgerTotals(const storage::Reader& reader, exec::SlotSet* lent) {
-  std::string bytes;
-  KDB_ASSIGN_OR_RETURN(const bool found, reader.Get(LedgerKey(LedgerRecord::kTotals), &bytes));
-  return found ? DecodeWithSlots(bytes, lent) : 0;
+// The record lists the loans of keys, so a reader finds them without passing the tombstones of
+// earlier loans.
+struct LoanTotals {
+  uint64_t steps = 0;
+  std::vector<wire::LoanId> of_keys;
+  exec::SlotSet lent;
+};
+
+std::string EncodeLoanTotals(const LoanBook& book) {
+  LedgerValue value{.numbers = {book.steps}};
+  if (!book.locked.empty()) {
+    value = {LedgerVersion::kKeys, {book.steps, 0}};
+    for (const auto& [id, loan] : book.loans) {
+      if (loan.keys.empty()) continue;
+      ++value.numbers[1];
+      for (const uint64_t word : WordsOf(id)) value.numbers.push_back(word);
+    }
+  }
+  AppendSlotNumbers(book.lent, value.numbers);
+  return EncodeLedgerValue(value);
 }
 
-// `visit` must take all of the key that follows the prefix.
-absl::Status ForEachLedgerRecord(
-    const storage::Reader& reader, LedgerRecord kind,
-    absl::FunctionRef<absl::Status(ByteReader& key, std::string_view value)> visit) {
-  const std::string prefix = LedgerKey(kind);
-  std::string end = prefix;
-  ++end.back();
-  const auto it = reader.NewIterator(prefix, end);
-  for (it->SeekToFirst(); it->Valid(); it->Next()) {
-    ByteReader key(it->key().substr(prefix.size()));
-    KDB_RETURN_IF_ERROR(visit(key, it->value()));
-    if (!key.done()) return DamageError("the key of a loan's record is damaged");
+absl::StatusOr<LoanTotals> ReadLoanTotals(const storage::Reader& reader) {
+  LoanTotals totals;
+  std::string bytes;
+  KDB_ASSIGN_OR_RETURN(const bool found, reader.Get(LedgerKey(LedgerRecord::kTotals), &bytes));
+  if (!found) return totals;
+  KDB_ASSIGN_OR_RETURN(const LedgerValue value, DecodeLedgerValue(bytes));
+  totals.steps = value.numbers.front();
+  std::span<const uint64_t> rest = std::span(value.numbers).subspan(1);
+  if (value.version == LedgerVersion::kKeys) {
+    if (rest.empty() || rest[0] > (rest.size() - 1) / kWordsOfLoanId) return BadLedgerRecord(bytes);
+    const uint64_t loans = rest[0];
+    for (rest = rest.subspan(1); totals.of_keys.size() < loans;
+         rest = rest.subspan(kWordsOfLoanId)) {
+      totals.of_keys.push_back({rest[0], static_cast<int64_t>(rest[1]), rest[2], rest[3]});
+    }
   }
-  return it->status();
+  if (!TakeSlotNumbers(rest, &totals.lent)) return BadLedgerRecord(bytes);
+  return totals;
 }
 
 }  // namespace
 
 absl::StatusOr<LoanBook> ReadLoanBook(const storage::Reader& reader) {
+  KDB_ASSIGN_OR_RETURN(const LoanTotals totals, ReadLoanTotals(reader));
   LoanBook book;
-  KDB_ASSIGN_OR_RETURN(book.steps, ReadLedgerTotals(reader, &book.lent));
+  book.steps = totals.steps;
+  book.lent = totals.lent;
   auto add_loan = [&book](ByteReader& key, std::string_view value) {
     return DecodeLoan(value, &book.loans[TakeLoanId(key)]);
   };
-  auto add_decision = [&book](ByteReader& key, std::string_view value) -> absl::Status {
-    KDB_ASSIGN_OR_RETURN(const std::vector<uint64_t> numbers, DecodeNumbers(value));
-    book.decisions[TakeLoanId(key)] = {static_cast<int64_t>(numbers.front()),
-                                       std::vector<uint64_t>(numbers.begin() + 1, numbers.end())};
+  auto add_decision = [&book](ByteReader& key, std::string_view bytes) -> absl::Status {
+    KDB_ASSIGN_OR_RETURN(const LedgerValue value, DecodeLedgerValue(bytes));
+    book.decisions[TakeLoanId(key)] = {static_cast<int64_t>(value.numbers.front()),
+                                       {value.numbers.begin() + 1, value.numbers.end()}};
     return absl::OkStatus();
   };
   KDB_RETURN_IF_ERROR(ForEachLedgerRecord(reader, LedgerRecord::kLoan, add_loan));
   KDB_RETURN_IF_ERROR(ForEachLedgerRecord(reader, LedgerRecord::kDecision, add_decision));
+  for (const auto& [_, loan] : book.loans) book.locked.Add(loan.keys);
   return book;
 }
 
-absl::StatusOr<exec::SlotSet> ReadLentSlots(const storage::Reader& reader) {
-  exec::SlotSet lent;
-  KDB_RETURN_IF_ERROR(ReadLedgerTotals(reader, &lent).status());
-  return lent;
+absl::StatusOr<Locks> ReadLocks(const storage::Reader& reader) {
+  KDB_ASSIGN_OR_RETURN(const LoanTotals totals, ReadLoanTotals(reader));
+  Locks locks{.lent = totals.lent, .locked = {}};
+  for (const wire::LoanId& id : totals.of_keys) {
+    KDB_ASSIGN_OR_RETURN(const std::optional<Loan> loan, ReadLoan(reader, id));
+    if (!loan) return DamageError("the record of a key lock is missing");
+    locks.locked.Add(loan->keys);
+  }
+  return locks;
 }
 
 absl::StatusOr<std::optional<Loan>> ReadLoan(const storage::Reader& reader,
                                              const wire::LoanId& id) {
   std::string bytes;
-  KDB_ASSIGN_OR_RETURN(const bool found, reader.Get(LedgerKey(LedgerRecord::kLoan, id), &bytes));
+  KDB_ASSIGN_OR_RETURN(const bool found, reader.Get(RecordKeyOf(LedgerRecord::kLoan, id), &bytes));
   if (!found) return std::nullopt;
   Loan loan;
   KDB_RETURN_IF_ERROR(DecodeLoan(bytes, &loan));
@@ -171,28 +178,25 @@ std::optional<exec::SlotSet> ToSlotSet(std::span<const uint16_t> slots) {
   return set;
 }
 
+std::optional<shard::KeySet> ToKeySet(const std::optional<wire::KeyRequest>& request) {
+  return request ? shard::KeySet::Parse(request->ids) : shard::KeySet();
+}
+
 absl::StatusOr<Ledger> Ledger::Load(const storage::Reader& reader) {
   Ledger ledger;
   KDB_ASSIGN_OR_RETURN(ledger.book_, ReadLoanBook(reader));
-  KDB_RETURN_IF_ERROR(ledger.LoadClaims(reader));
+  KDB_ASSIGN_OR_RETURN(ledger.claims_, Claims::Load(reader));
   return ledger;
 }
 
-absl::Status Ledger::LoadClaims(const storage::Reader& reader) {
-  auto add = [this](ByteReader& key, std::string_view value) -> absl::Status {
-    KDB_ASSIGN_OR_RETURN(const std::vector<uint64_t> numbers, DecodeNumbers(value));
-    const auto slot = key.Big<shard::Slot>();
-    if (numbers.size() != 3 || slot >= shard::kSlots) return BadLedgerRecord(value);
-    claims_[slot] = {{numbers[0], static_cast<int64_t>(numbers[1])},
-                     static_cast<int64_t>(numbers[2])};
-    return absl::OkStatus();
-  };
-  return ForEachLedgerRecord(reader, LedgerRecord::kClaim, add);
+const Loan* Ledger::Find(const wire::LoanId& id) const {
+  const auto loan = book_.loans.find(id);
+  return loan == book_.loans.end() ? nullptr : &loan->second;
 }
 
 exec::SlotSet Ledger::SlotsOf(const wire::LoanId& id) const {
-  const auto loan = book_.loans.find(id);
-  return loan == book_.loans.end() ? exec::SlotSet() : loan->second.slots;
+  const Loan* loan = Find(id);
+  return loan == nullptr ? exec::SlotSet() : loan->slots;
 }
 
 void Ledger::Step() {
@@ -207,9 +211,17 @@ void Ledger::Lend(const wire::LoanId& id, const exec::SlotSet& slots, int64_t no
   Loan& loan = at->second;
   loan.slots |= slots;
   book_.lent |= slots;
-  const std::string key = LedgerKey(LedgerRecord::kLoan, id);
-  const std::string value = EncodeWithSlots(static_cast<uint64_t>(loan.since_ms), loan.slots);
-  is_new ? writer.Insert(key, value) : writer.Put(key, value);
+  const std::string key = RecordKeyOf(LedgerRecord::kLoan, id);
+  is_new ? writer.Insert(key, EncodeLoan(loan)) : writer.Put(key, EncodeLoan(loan));
+  Step();
+}
+
+void Ledger::LendKeys(const wire::LoanId& id, const shard::KeySet& keys, int64_t now_ms,
+                      storage::Overlay& writer) {
+  if (keys.empty()) return;
+  const Loan& loan = book_.loans[id] = {.since_ms = now_ms, .slots = {}, .keys = keys};
+  book_.locked.Add(keys);
+  writer.Insert(RecordKeyOf(LedgerRecord::kLoan, id), EncodeLoan(loan));
   Step();
 }
 
@@ -217,8 +229,9 @@ void Ledger::EndLoan(const wire::LoanId& id, storage::Overlay& writer) {
   const auto loan = book_.loans.find(id);
   if (loan == book_.loans.end()) return;
   book_.lent &= ~loan->second.slots;
+  if (!loan->second.keys.empty()) book_.locked = book_.locked.Without(loan->second.keys);
   book_.loans.erase(loan);
-  writer.Delete(LedgerKey(LedgerRecord::kLoan, id));
+  writer.Delete(RecordKeyOf(LedgerRecord::kLoan, id));
   Step();
 }
 
@@ -226,13 +239,13 @@ void Ledger::Decide(const wire::LoanId& id, std::span<const wire::LenderOutcome>
                     int64_t now_ms, storage::Overlay& writer) {
   Decision& decision = book_.decisions[id];
   decision.since_ms = now_ms;
-  std::vector<uint64_t> numbers{static_cast<uint64_t>(now_ms)};
+  LedgerValue value{.numbers = {static_cast<uint64_t>(now_ms)}};
   for (const auto& [lender, outcome] : outcomes) {
     decision.lenders.push_back(lender);
-    numbers.push_back(lender);
+    value.numbers.push_back(lender);
     writer.Insert(OutcomeKey(id, lender), outcome);
   }
-  writer.Insert(LedgerKey(LedgerRecord::kDecision, id), EncodeNumbers(numbers));
+  writer.Insert(RecordKeyOf(LedgerRecord::kDecision, id), EncodeLedgerValue(value));
   Step();
 }
 
@@ -240,51 +253,30 @@ void Ledger::Forget(const wire::LoanId& id, storage::Overlay& writer) {
   const auto decision = book_.decisions.find(id);
   if (decision == book_.decisions.end()) return;
   for (const uint64_t lender : decision->second.lenders) writer.Delete(OutcomeKey(id, lender));
-  writer.Delete(LedgerKey(LedgerRecord::kDecision, id));
+  writer.Delete(RecordKeyOf(LedgerRecord::kDecision, id));
   book_.decisions.erase(decision);
   Step();
 }
 
-bool Ledger::MustYield(const wire::Claimant& claimant, const exec::SlotSet& slots,
-                       int64_t now_ms) const {
-  return std::ranges::any_of(claims_, [&](const auto& claim) {
-    return slots[claim.first] && claim.second.Stops(claimant, now_ms);
-  });
-}
-
-void Ledger::Claim(const wire::Claimant& claimant, const exec::SlotSet& slots, int64_t now_ms,
-                   storage::Overlay& writer) {
-  if (claimant.id == 0 || KDB_MUTANT(no_claims)) return;
-  for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
-    if (!slots[slot]) continue;
-    SlotClaim& claim = claims_[slot];
-    if (claim.Stops(claimant, now_ms)) continue;
-    // A session claims for all of its ops, so its oldest counts.
-    const bool renews = claim.claimant.id == claimant.id && claim.until_ms > now_ms;
-    if (!renews || claimant.deadline_ms < claim.claimant.deadline_ms) claim.claimant = claimant;
-    claim.until_ms = now_ms + kClaimMs;
-    const uint64_t numbers[] = {claimant.id, static_cast<uint64_t>(claim.claimant.deadline_ms),
-                                static_cast<uint64_t>(claim.until_ms)};
-    writer.Put(ClaimKey(slot), EncodeNumbers(numbers));
+void Ledger::Claim(const wire::Claimant& claimant, const exec::SlotSet& slots,
+                   const shard::KeySet& keys, int64_t now_ms, storage::Overlay& writer) {
+  auto is_wanted = [&](shard::KeyId key) {
+    return slots[shard::SlotOfKeyId(key)] || keys.contains(key);
+  };
+  shard::KeySet stuck;
+  for (const auto& [_, loan] : book_.loans) {
+    if (now_ms - loan.since_ms >= kStuckMs) stuck.Add(loan.keys.Where(is_wanted));
   }
-}
-
-void Ledger::Release(uint64_t claimant, const exec::SlotSet& slots, int64_t now_ms,
-                     storage::Overlay& writer) {
-  for (auto it = claims_.begin(); it != claims_.end();) {
-    const auto& [slot, claim] = *it;
-    if (claim.until_ms > now_ms && (claim.claimant.id != claimant || !slots[slot])) {
-      ++it;
-      continue;
-    }
-    writer.Delete(ClaimKey(slot));
-    it = claims_.erase(it);
-  }
+  const exec::SlotSet wanted_slots = stuck.empty() ? slots : exec::SlotSet();
+  const shard::KeySet& wanted_keys = stuck.empty() ? keys : stuck;
+  wanted_keys.size() <= kMaxClaimedKeys
+      ? claims_.Add(claimant, wanted_slots, wanted_keys, now_ms, writer)
+      : claims_.Add(claimant, wanted_slots | wanted_keys.slots(), {}, now_ms, writer);
 }
 
 void Ledger::WriteChanged(storage::WriteBatch& batch) {
   if (!std::exchange(changed_, false)) return;
-  batch.Put(LedgerKey(LedgerRecord::kTotals), EncodeWithSlots(book_.steps, book_.lent));
+  batch.Put(LedgerKey(LedgerRecord::kTotals), EncodeLoanTotals(book_));
 }
 
 }  // namespace kdb::kv

@@ -11,16 +11,23 @@
 
 #include "absl/status/statusor.h"
 #include "pkg/exec/executor.h"
+#include "pkg/kv/loans/claims.h"
+#include "pkg/shard/key_set.h"
 #include "pkg/storage/engine.h"
 #include "pkg/storage/overlay.h"
 #include "pkg/wire/loan.h"
 
 namespace kdb::kv {
 
-// Slots that only one attempt may use. If this group is the attempt's home, it is a hold.
+// Either slots or keys that only one attempt may use. If this group is the attempt's home, it is a
+// hold.
 struct Loan {
   int64_t since_ms = 0;  // log time
   exec::SlotSet slots;
+  shard::KeySet keys = {};
+
+  // Returns the slots that the loan's outcome may change.
+  exec::SlotSet AffectedSlots() const { return slots | keys.slots(); }
 };
 
 // A committed run whose lenders may not all have their outcomes yet.
@@ -29,11 +36,21 @@ struct Decision {
   std::vector<uint64_t> lenders;  // ascending
 };
 
+// The slots and the keys of all loans. No locked key lies in a lent slot.
+struct Locks {
+  exec::SlotSet lent;
+  shard::KeySet locked;
+
+  exec::SlotSet AffectedSlots() const { return lent | locked.slots(); }
+  bool HasKey(shard::KeyId key) const {
+    return lent[shard::SlotOfKeyId(key)] || locked.contains(key);
+  }
+};
+
 // Lists a group's loans and decisions at one moment.
-struct LoanBook {
+struct LoanBook : Locks {
   std::map<wire::LoanId, Loan> loans;
   std::map<wire::LoanId, Decision> decisions;
-  exec::SlotSet lent;  // the slots of all loans
   // Counts the changes of loans and decisions. The archive compares it between its marks.
   uint64_t steps = 0;
 };
@@ -41,61 +58,54 @@ struct LoanBook {
 // Not thread-safe. It writes each change to the overlay at once, so no savepoint may be set.
 class Ledger {
  public:
-  // A claim ends this long after its last renewal. Proxies retry within 20 ms.
-  static constexpr int64_t kClaimMs = 100;
+  // A key that has been locked for this long counts as stuck.
+  static constexpr int64_t kStuckMs = 300;
+  // Each claim is a record. So a claimant of more keys claims their slots.
+  static constexpr size_t kMaxClaimedKeys = 1000;
 
   static absl::StatusOr<Ledger> Load(const storage::Reader& reader);
 
   const LoanBook& book() const { return book_; }
   const exec::SlotSet& lent() const { return book_.lent; }
+  // Returns null if there is no such loan.
+  const Loan* Find(const wire::LoanId& id) const;
   // Returns no slots if there is no such loan.
   exec::SlotSet SlotsOf(const wire::LoanId& id) const;
 
-  // Begins or extends a loan. No other loan has these slots.
+  // Begins or extends a loan of slots. No other loan affects them.
   void Lend(const wire::LoanId& id, const exec::SlotSet& slots, int64_t now_ms,
             storage::Overlay& writer);
+  // Begins a loan of keys, unless there are none. No other loan has the id or one of the keys.
+  void LendKeys(const wire::LoanId& id, const shard::KeySet& keys, int64_t now_ms,
+                storage::Overlay& writer);
   void EndLoan(const wire::LoanId& id, storage::Overlay& writer);
   // `outcomes` are by lender, ascending. The attempt has no decision yet.
   void Decide(const wire::LoanId& id, std::span<const wire::LenderOutcome> outcomes, int64_t now_ms,
               storage::Overlay& writer);
   void Forget(const wire::LoanId& id, storage::Overlay& writer);
 
-  bool any_claim() const { return !claims_.empty(); }
-  // Whether another claimant with an earlier deadline waits for one of the slots.
-  bool MustYield(const wire::Claimant& claimant, const exec::SlotSet& slots, int64_t now_ms) const;
-  // Claims or renews each of the slots, except those that it must yield.
-  void Claim(const wire::Claimant& claimant, const exec::SlotSet& slots, int64_t now_ms,
-             storage::Overlay& writer);
-  // Ends the claimant's claims on these slots, and all claims that have lapsed.
-  void Release(uint64_t claimant, const exec::SlotSet& slots, int64_t now_ms,
-               storage::Overlay& writer);
+  Claims& claims() { return claims_; }
+  const Claims& claims() const { return claims_; }
+  // Claims the slots and the keys. If they include stuck keys, it claims only those: the claimant
+  // cannot go on soon, and must not bar the others meanwhile.
+  void Claim(const wire::Claimant& claimant, const exec::SlotSet& slots, const shard::KeySet& keys,
+             int64_t now_ms, storage::Overlay& writer);
 
   // Whether the book has changed since the last WriteChanged.
   bool changed() const { return changed_; }
   void WriteChanged(storage::WriteBatch& batch);
 
  private:
-  struct SlotClaim {
-    wire::Claimant claimant;
-    int64_t until_ms = 0;
-
-    bool Stops(const wire::Claimant& other, int64_t now_ms) const {
-      return until_ms > now_ms && claimant.id != other.id &&
-             claimant.deadline_ms < other.deadline_ms;
-    }
-  };
-
-  absl::Status LoadClaims(const storage::Reader& reader);
   void Step();
 
   LoanBook book_;
-  std::map<shard::Slot, SlotClaim> claims_;
+  Claims claims_;
   bool changed_ = false;
 };
 
-// These read one moment of the engine. ReadLoanBook iterates, and the others take one look-up.
+// These read one moment of the engine. Only ReadLoanBook iterates.
 absl::StatusOr<LoanBook> ReadLoanBook(const storage::Reader& reader);
-absl::StatusOr<exec::SlotSet> ReadLentSlots(const storage::Reader& reader);
+absl::StatusOr<Locks> ReadLocks(const storage::Reader& reader);
 absl::StatusOr<std::optional<Loan>> ReadLoan(const storage::Reader& reader, const wire::LoanId& id);
 // Returns the encoded wire::Outcome that a decision has for one lender.
 absl::StatusOr<std::optional<std::string>> ReadOutcome(const storage::Reader& reader,
@@ -103,5 +113,7 @@ absl::StatusOr<std::optional<std::string>> ReadOutcome(const storage::Reader& re
 
 // Returns nullopt if a number is no slot.
 std::optional<exec::SlotSet> ToSlotSet(std::span<const uint16_t> slots);
+// Returns an empty set without a request, and nullopt if the request is malformed.
+std::optional<shard::KeySet> ToKeySet(const std::optional<wire::KeyRequest>& request);
 
 }  // namespace kdb::kv

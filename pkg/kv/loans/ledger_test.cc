@@ -53,10 +53,10 @@ TEST_F(ClaimTest, AClaimStopsNeitherOlderLoansNorPlainOps) {
 
 TEST_F(ClaimTest, AClaimLapsesAfterItsLastRenewal) {
   EXPECT_FALSE(MayBorrow(kOld));
-  a_.log.now_ms += Ledger::kClaimMs - 1;
+  a_.log.now_ms += Claims::kClaimMs - 1;
   EXPECT_FALSE(MayBorrow(kOld));
   Abort(first_);
-  a_.log.now_ms += Ledger::kClaimMs - 1;
+  a_.log.now_ms += Claims::kClaimMs - 1;
   EXPECT_FALSE(MayBorrow(kYoung));
   ++a_.log.now_ms;
   EXPECT_TRUE(MayBorrow(kYoung));
@@ -87,7 +87,7 @@ TEST_F(ClaimTest, AScriptClaimsTheUndeclaredSlotThatItMet) {
 TEST_F(ClaimTest, AnOpThatOnlyWaitsForItsSessionClaimsNothing) {
   a_.Run("INCR {a}n");
   Abort(first_);
-  a_.log.now_ms += Ledger::kClaimMs;
+  a_.log.now_ms += Claims::kClaimMs;
   const wire::BatchReply reply = a_.Send({WithDeadline(CommandOp("INCR {a}n"), kOld)});
   EXPECT_EQ(LoanGroup::Text(reply.results.at(0)), "frozen");
   EXPECT_TRUE(MayBorrow(kYoung));
@@ -159,7 +159,7 @@ TEST(LedgerTest, ADamagedRecordIsDamageAndANewerOneIsNot) {
     EXPECT_EQ(load("\x01\x02\x03\x04"), absl::OkStatus());
     EXPECT_TRUE(IsDamage(load("\x01")));
     EXPECT_TRUE(IsDamage(load("\x01\x02\x03\x84")));
-    EXPECT_TRUE(absl::IsUnimplemented(load("\x02\x02\x03\x04")));
+    EXPECT_TRUE(absl::IsUnimplemented(load("\x03\x02\x03\x04")));
   }
 }
 

@@ -5,17 +5,32 @@
 
 #include "pkg/base/mutant.h"
 #include "pkg/base/status.h"
+#include "pkg/kv/loans/locking.h"
+#include "pkg/kv/loans/outcome.h"
 #include "pkg/kv/loans/packer.h"
 #include "pkg/kv/loans/records.h"
-#include "pkg/kv/time_crossing.h"
 
 namespace kdb::kv {
 namespace {
 
 using wire::LoanCode;
 
+// A command that makes more large values than this for each key needs a loan of slots.
+constexpr uint64_t kGenerationsPerKey = 4;
+
 std::string LoanAnswerOf(LoanCode code) {
   return wire::EncodeLoanMessage(wire::LoanAnswer{.code = code});
+}
+
+std::string LoanAnswerOf(LockRequest::Refusal refusal) {
+  return wire::EncodeLoanMessage(wire::LoanAnswer{.code = LoanCode::kBusy,
+                                                  .busy = std::move(refusal.slots),
+                                                  .refused = std::move(refusal.keys)});
+}
+
+std::string LoanAnswerOf(std::vector<wire::MovedSlot> moved) {
+  return wire::EncodeLoanMessage(
+      wire::LoanAnswer{.code = LoanCode::kMoved, .moved = std::move(moved)});
 }
 
 bool WantsOnly(const wire::LoanOp& op, const exec::SlotSet& slots) {
@@ -23,74 +38,70 @@ bool WantsOnly(const wire::LoanOp& op, const exec::SlotSet& slots) {
       op.wants, [&slots](const wire::Want& want) { return IsValid(want) && slots[want.slot]; });
 }
 
-// Adds the wanted records to those that `parcel` has.
+// A page or a chunk does not name its key. The home reads it only through a locked head.
+bool IsWantOfKeys(const wire::Want& want, const shard::KeySet& keys) {
+  if (want.database != 0 || wire::IsPrefix(want.kind)) return false;
+  if (want.kind != wire::WantKind::kRecord) return keys.contains(want.key, want.slot);
+  return keys.slots()[want.slot] && IsPartOfValue(want.key);
+}
+
+// Adds the wanted records to those that `parcel` has. A loan of keys skips all other wants.
 absl::StatusOr<std::string> AnswerWithRecords(const storage::Reader& reader, const wire::LoanOp& op,
-                                              wire::Parcel parcel, size_t max_bytes) {
-  Packer packer(reader, max_bytes);
-  size_t served = 0;
-  for (; served < op.wants.size() && !packer.full(); ++served) {
-    const wire::Want& want = op.wants[served];
+                                              const shard::KeySet& keys, wire::Parcel parcel,
+                                              size_t max_bytes, wire::LoanAnswer answer = {}) {
+  Packer packer(reader, max_bytes, /*whole_slots=*/keys.empty());
+  for (; answer.served < op.wants.size() && !packer.full(); ++answer.served) {
+    const wire::Want& want = op.wants[answer.served];
+    if (!keys.empty() && !IsWantOfKeys(want, keys)) continue;
     if (!wire::IsPrefix(want.kind)) {
       KDB_RETURN_IF_ERROR(packer.Add(want));
       continue;
     }
     if (op.kind != wire::LoanKind::kFetch) break;
     KDB_ASSIGN_OR_RETURN(const bool whole,
-                         packer.AddPrefix(want, served == 0 ? op.from.value_or("") : ""));
+                         packer.AddPrefix(want, answer.served == 0 ? op.from.value_or("") : ""));
     if (!whole) break;
   }
-  return packer.Finish(std::move(parcel), served);
+  return packer.Finish(std::move(parcel), std::move(answer));
 }
 
-bool NeedsOrderLevel(const wire::LoanOp& op) {
-  return op.from || std::ranges::any_of(op.wants, [](const wire::Want& want) {
-           return want.kind > wire::WantKind::kRecord;
-         });
+// Returns the first apply level that can decode the op.
+uint32_t LevelOfLoanOp(const wire::LoanOp& op) {
+  uint32_t level = kFirstLevel;
+  if (op.home_level) level = kClockLevel;
+  if (op.from) level = std::max(level, kOrderLevel);
+  if (op.keys) level = std::max(level, kKeyLockLevel);
+  for (const wire::Want& want : op.wants) level = std::max(level, LevelOfWant(want));
+  return level;
 }
 
 }  // namespace
 
-std::vector<wire::MovedSlot> MovedSlots(const Slots& state, const exec::SlotSet& slots) {
-  std::vector<wire::MovedSlot> moved;
-  const exec::SlotSet gone = slots & ~(state.ownership().owned | state.ownership().frozen);
-  for (shard::Slot slot = 0; gone.any() && slot < shard::kSlots; ++slot) {
-    if (gone[slot]) moved.push_back({slot, state.record(slot).peer, state.record(slot).epoch});
-  }
-  return moved;
-}
-
-std::vector<uint16_t> BusySlots(const GroupState& state, const exec::SlotSet& slots) {
-  const exec::SlotSet busy = slots & (state.slots.ownership().frozen | state.ledger.lent());
-  std::vector<uint16_t> list;
-  for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
-    if (busy[slot]) list.push_back(slot);
-  }
-  return list;
-}
-
 absl::StatusOr<std::string> Lender::Execute(std::string_view bytes, bool spent) {
   const auto op = wire::DecodeLoanMessage<wire::LoanOp>(bytes);
-  const std::optional<exec::SlotSet> slots = op.ok() ? ToSlotSet(op->slots) : std::nullopt;
-  if (!slots || (op->home_level && !converts_times())) return LoanAnswerOf(LoanCode::kMalformed);
-  if (state_.system.apply_level < kOrderLevel && NeedsOrderLevel(*op)) {
+  if (!op.ok() || state_.system.apply_level < LevelOfLoanOp(*op)) {
     return LoanAnswerOf(LoanCode::kMalformed);
   }
+  const std::optional<exec::SlotSet> slots = ToSlotSet(op->slots);
+  const std::optional<shard::KeySet> keys = ToKeySet(op->keys);
+  if (!slots || !keys) return LoanAnswerOf(LoanCode::kMalformed);
+  const size_t max_bytes = spent ? 0 : kMaxLentBytes;
   Ledger& ledger = state_.ledger;
   switch (op->kind) {
     case wire::LoanKind::kLend:
-      return Lend(*op, *slots, spent ? 0 : kMaxLentBytes);
+      return op->keys ? LendKeys(*op, *keys, max_bytes) : LendSlots(*op, *slots, max_bytes);
     case wire::LoanKind::kReturn:
-      return LoanAnswerOf(Return(*op));
+      return Return(*op);
     case wire::LoanKind::kAsk:
       return spent ? LoanAnswerOf(LoanCode::kBusy) : Ask(*op);
     case wire::LoanKind::kForget:
       for (const wire::LoanId& id : op->settled) ledger.Forget(id, overlay_);
       return LoanAnswerOf(LoanCode::kDone);
     case wire::LoanKind::kClaim:
-      ledger.Claim(op->claimant, *slots, now_ms(), overlay_);
+      ledger.Claim(op->claimant, *slots, *keys, now_ms(), overlay_);
       return LoanAnswerOf(LoanCode::kDone);
     case wire::LoanKind::kRelease:
-      ledger.Release(op->claimant.id, *slots, now_ms(), overlay_);
+      ledger.claims().Release(op->claimant.id, *slots, *keys, now_ms(), overlay_);
       return LoanAnswerOf(LoanCode::kDone);
     case wire::LoanKind::kFetch:
       break;
@@ -98,26 +109,60 @@ absl::StatusOr<std::string> Lender::Execute(std::string_view bytes, bool spent) 
   return LoanAnswerOf(LoanCode::kMalformed);
 }
 
-// A restore replays the groups from the highest down, so no lender may be above its home.
-absl::StatusOr<std::string> Lender::Lend(const wire::LoanOp& op, const exec::SlotSet& slots,
-                                         size_t max_bytes) {
+// Rounds that lock slots wait in the order of the groups' ids, so the home is the highest.
+absl::StatusOr<std::string> Lender::LendSlots(const wire::LoanOp& op, const exec::SlotSet& slots,
+                                              size_t max_bytes) {
   Ledger& ledger = state_.ledger;
-  const exec::SlotSet had = ledger.SlotsOf(op.id);
-  if (op.id.home <= gid_ || !WantsOnly(op, slots | had)) return LoanAnswerOf(LoanCode::kMalformed);
+  const Loan* had = ledger.Find(op.id);
+  if (op.id.home <= gid_ || (had != nullptr && !had->keys.empty()) ||
+      !WantsOnly(op, slots | ledger.SlotsOf(op.id))) {
+    return LoanAnswerOf(LoanCode::kMalformed);
+  }
   if (auto moved = MovedSlots(state_.slots, slots); !moved.empty()) {
-    return wire::EncodeLoanMessage(
-        wire::LoanAnswer{.code = LoanCode::kMoved, .moved = std::move(moved)});
+    return LoanAnswerOf(std::move(moved));
   }
-  const exec::SlotSet added = slots & ~had;
-  const bool frozen =
-      (added & state_.slots.ownership().frozen).any() && !KDB_MUTANT(frozen_is_lent);
-  if (frozen || (added & ledger.lent()).any() || ledger.MustYield(op.claimant, added, now_ms())) {
-    if (!frozen && had.none()) ledger.Claim(op.claimant, added, now_ms(), overlay_);
-    return wire::EncodeLoanMessage(
-        wire::LoanAnswer{.code = LoanCode::kBusy, .busy = BusySlots(state_, added)});
+  LockRequest request(op.id, op.claimant, state_, overlay_);
+  if (auto refusal = request.NeedAll(slots, {})) return LoanAnswerOf(*std::move(refusal));
+  ledger.Lend(op.id, slots, now_ms(), overlay_);
+  request.EndClaims();
+  std::string hold;
+  wire::Parcel parcel = FirstParcel(op, &hold);
+  for (const uint16_t slot : op.slots) parcel.slots.push_back(TotalsOf(state_.slots, slot));
+  return AnswerWithRecords(overlay_, op, {}, std::move(parcel), max_bytes);
+}
+
+// The loan is never extended. So every page that it sends was read after its key was locked.
+absl::StatusOr<std::string> Lender::LendKeys(const wire::LoanOp& op, const shard::KeySet& keys,
+                                             size_t max_bytes) {
+  Ledger& ledger = state_.ledger;
+  if (op.id.home == gid_ || ledger.Find(op.id) != nullptr || !op.slots.empty() ||
+      !std::ranges::all_of(op.wants, IsValid)) {
+    return LoanAnswerOf(LoanCode::kMalformed);
   }
-  ledger.Lend(op.id, added, now_ms(), overlay_);
-  ledger.Release(op.claimant.id, exec::SlotSet().set(), now_ms(), overlay_);
+  if (auto moved = MovedSlots(state_.slots, keys.slots()); !moved.empty()) {
+    return LoanAnswerOf(std::move(moved));
+  }
+  LockRequest request(op.id, op.claimant, state_, overlay_);
+  if (auto refusal = op.keys->waits ? request.NeedAll({}, keys) : std::nullopt) {
+    return LoanAnswerOf(*std::move(refusal));
+  }
+  const shard::KeySet granted = request.FreeKeys(keys);
+  wire::LoanAnswer answer{.refused = keys.Without(granted).ids()};
+  if (granted.empty()) return wire::EncodeLoanMessage(answer);
+  ledger.LendKeys(op.id, granted, now_ms(), overlay_);
+  request.EndClaims();
+  const uint64_t generations = kGenerationsPerKey * granted.size();
+  state_.system.rev += generations;
+  std::string hold;
+  wire::Parcel parcel = FirstParcel(op, &hold);
+  parcel.generations = generations;
+  for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
+    if (granted.slots()[slot]) parcel.slots.push_back(TotalsOf(state_.slots, slot));
+  }
+  return AnswerWithRecords(overlay_, op, granted, std::move(parcel), max_bytes, std::move(answer));
+}
+
+wire::Parcel Lender::FirstParcel(const wire::LoanOp& op, std::string* records) const {
   wire::Parcel parcel{.id = op.id,
                       .lender = gid_,
                       .level = RecordLevel(state_.system.apply_level),
@@ -125,7 +170,6 @@ absl::StatusOr<std::string> Lender::Lend(const wire::LoanOp& op, const exec::Slo
                       .log_time_ms = now_ms(),
                       .no_room = op.no_room};
   if (op.home_level >= kClockLevel) parcel.right_from_ms = calendar_.right_from_ms();
-  for (const uint16_t slot : op.slots) parcel.slots.push_back(TotalsOf(state_.slots, slot));
   wire::ChangesBuilder hold;
   if (hold_.Holds(now_ms()) && !KDB_MUTANT(hold_is_not_lent)) {
     parcel.level = kHoldLevel;  // a home that knows no holds refuses it
@@ -133,48 +177,21 @@ absl::StatusOr<std::string> Lender::Lend(const wire::LoanOp& op, const exec::Slo
     lent.lead_ms = 0;  // no home needs it, and an older one could not read it
     hold.Add({.key = exec::HoldKey(), .value = exec::EncodeHold(lent)});
   }
-  const std::string first_records = hold.Finish();
-  parcel.records = first_records;
-  return AnswerWithRecords(overlay_, op, std::move(parcel), max_bytes);
+  *records = hold.Finish();
+  parcel.records = *records;
+  return parcel;
 }
 
-LoanCode Lender::Return(const wire::LoanOp& op) {
-  const exec::SlotSet lent = state_.ledger.SlotsOf(op.id);
-  if (lent.none()) return LoanCode::kDone;
-  if (!op.outcome.empty() && !ApplyOutcome(op, lent)) return LoanCode::kMalformed;
+absl::StatusOr<std::string> Lender::Return(const wire::LoanOp& op) {
+  const Loan* loan = state_.ledger.Find(op.id);
+  if (loan != nullptr && !op.outcome.empty()) {
+    const auto outcome = wire::DecodeLoanMessage<wire::Outcome>(op.outcome);
+    if (!outcome.ok() || outcome->id != op.id) return LoanAnswerOf(LoanCode::kMalformed);
+    KDB_ASSIGN_OR_RETURN(const bool fits, StoreOutcome(*outcome, *loan, state_, overlay_));
+    if (!fits) return LoanAnswerOf(LoanCode::kMalformed);
+  }
   state_.ledger.EndLoan(op.id, overlay_);
-  return LoanCode::kDone;
-}
-
-// Versions and generations come from rev, so it must not repeat a value that the records have. A
-// key that the home has hidden as expired must not come back, so log time follows, too.
-bool Lender::ApplyOutcome(const wire::LoanOp& op, const exec::SlotSet& lent) {
-  const auto outcome = wire::DecodeLoanMessage<wire::Outcome>(op.outcome);
-  if (!outcome.ok() || outcome->id != op.id) return false;
-  const auto changes = wire::DecodeChanges(outcome->changes);
-  auto is_lent = [&lent](uint16_t slot) { return slot < shard::kSlots && lent[slot]; };
-  auto allowed = [&](const wire::Change& change) {
-    return IsSound(change) && is_lent(exec::SlotOfRecord(change.key)) &&
-           (converts_times() || !NeedsClockLevel(change));
-  };
-  if (!changes.ok() || !std::ranges::all_of(*changes, allowed) ||
-      !std::ranges::all_of(outcome->slots, is_lent, &wire::SlotTotals::slot)) {
-    return false;
-  }
-  for (const wire::Change& change : *changes) {
-    if (change.kind == wire::Change::Kind::kDelete) {
-      overlay_.Delete(change.key);
-      continue;
-    }
-    overlay_.Put(change.key, change.value);
-    if (KDB_MUTANT(return_keeps_bounds)) continue;
-    LowerBounds(change.key, state_.expiries);
-  }
-  for (const wire::SlotTotals& totals : outcome->slots) SetTotals(totals, state_.slots);
-  storage::SystemRecord& system = state_.system;
-  system.rev = std::max(system.rev, KDB_MUTANT(return_keeps_rev) ? 0 : outcome->rev);
-  system.log_time_ms = std::max(system.log_time_ms, outcome->log_time_ms);
-  return true;
+  return LoanAnswerOf(LoanCode::kDone);
 }
 
 absl::StatusOr<std::string> Lender::Ask(const wire::LoanOp& op) {
@@ -188,13 +205,17 @@ absl::StatusOr<std::string> Lender::Ask(const wire::LoanOp& op) {
 absl::StatusOr<std::string> Fetch(uint64_t gid, const storage::Reader& snapshot,
                                   std::string_view bytes) {
   const auto op = wire::DecodeLoanMessage<wire::LoanOp>(bytes);
-  if (!op.ok() || op->kind != wire::LoanKind::kFetch || op->home_level)
+  if (!op.ok() || op->kind != wire::LoanKind::kFetch || op->home_level || op->keys) {
     return LoanAnswerOf(LoanCode::kMalformed);
+  }
   KDB_ASSIGN_OR_RETURN(const std::optional<Loan> loan, ReadLoan(snapshot, op->id));
   if (!loan) return LoanAnswerOf(LoanCode::kGone);
-  // A late lend can begin the loan anew with fewer slots.
-  if (!WantsOnly(*op, loan->slots)) return LoanAnswerOf(LoanCode::kGone);
-  return AnswerWithRecords(snapshot, *op, {.id = op->id, .lender = gid}, Lender::kMaxFetchedBytes);
+  // A late lend can begin a loan of slots anew with fewer slots.
+  if (!WantsOnly(*op, loan->keys.empty() ? loan->slots : exec::SlotSet().set())) {
+    return LoanAnswerOf(LoanCode::kGone);
+  }
+  return AnswerWithRecords(snapshot, *op, loan->keys, {.id = op->id, .lender = gid},
+                           Lender::kMaxFetchedBytes);
 }
 
 }  // namespace kdb::kv

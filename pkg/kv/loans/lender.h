@@ -6,7 +6,6 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
-#include "pkg/base/apply_levels.h"
 #include "pkg/kv/entry_executor.h"
 #include "pkg/storage/overlay.h"
 #include "pkg/wire/loan.h"
@@ -31,12 +30,14 @@ class Lender {
   absl::StatusOr<std::string> Execute(std::string_view bytes, bool spent = false);
 
  private:
-  absl::StatusOr<std::string> Lend(const wire::LoanOp& op, const exec::SlotSet& slots,
-                                   size_t max_bytes);
-  wire::LoanCode Return(const wire::LoanOp& op);
-  bool ApplyOutcome(const wire::LoanOp& op, const exec::SlotSet& lent);
+  absl::StatusOr<std::string> LendSlots(const wire::LoanOp& op, const exec::SlotSet& slots,
+                                        size_t max_bytes);
+  absl::StatusOr<std::string> LendKeys(const wire::LoanOp& op, const shard::KeySet& keys,
+                                       size_t max_bytes);
+  // Returns the parcel of a lend, without its slots. It points into `records`.
+  wire::Parcel FirstParcel(const wire::LoanOp& op, std::string* records) const;
+  absl::StatusOr<std::string> Return(const wire::LoanOp& op);
   absl::StatusOr<std::string> Ask(const wire::LoanOp& op);
-  bool converts_times() const { return state_.system.apply_level >= kClockLevel; }
   int64_t now_ms() const { return state_.system.log_time_ms; }
 
   const uint64_t gid_;
@@ -49,10 +50,5 @@ class Lender {
 // Answers the argument of kdb.fetch from a snapshot, as Lender::Execute does.
 absl::StatusOr<std::string> Fetch(uint64_t gid, const storage::Reader& snapshot,
                                   std::string_view bytes);
-
-// Lists those of `slots` that the group does not hold.
-std::vector<wire::MovedSlot> MovedSlots(const Slots& state, const exec::SlotSet& slots);
-// Lists those of `slots` that are frozen or lent.
-std::vector<uint16_t> BusySlots(const GroupState& state, const exec::SlotSet& slots);
 
 }  // namespace kdb::kv

@@ -39,7 +39,9 @@ wire::BatchReply LoanGroup::Send(const std::vector<wire::Op>& ops) {
 }
 
 wire::Result LoanGroup::Read(const wire::Op& op) {
-  const std::string batch = EncodedBatch({.may_step = true, .may_borrow = header.may_borrow}, {op});
+  const std::string batch = EncodedBatch(
+      {.may_step = true, .may_borrow = header.may_borrow, .may_throttle = header.may_throttle},
+      {op});
   auto now = [this] { return log.now_ms; };
   kept_.push_back(replica.state().Read(batch, 2, now, {.calendar = calendar}).value().reply);
   return wire::DecodeBatchReply(kept_.back()).value().results.at(0);
@@ -53,6 +55,7 @@ std::string LoanGroup::Run(wire::Op op) {
 std::string LoanGroup::Text(const wire::Result& result) {
   if (result.lent) return fmt::format("lent {}", *result.lent);
   if (result.code == wire::ResultCode::kFrozen) return "frozen";
+  if (result.code == wire::ResultCode::kLocked) return "locked";
   if (result.code == wire::ResultCode::kNeeds) return "needs";
   if (result.code == wire::ResultCode::kLate) return "late";
   if (result.reply.empty()) return fmt::format("code {}", static_cast<int>(result.code));
@@ -144,7 +147,7 @@ void LoanTest::Abort(const wire::LoanId& id) {
 void LoanTest::ExpectSettled() {
   for (LoanGroup* group : {&a_, &b_, &home_}) {
     const LoanBook book = group->Book();
-    EXPECT_TRUE(book.loans.empty() && book.decisions.empty() && book.lent.none());
+    EXPECT_TRUE(book.loans.empty() && book.decisions.empty() && book.AffectedSlots().none());
     for (const shard::Slot slot : {slot_a_, shard::SlotOf("{b}"), slot_c_, slot_h_}) {
       EXPECT_EQ(group->Audit(slot), absl::OkStatus());
     }

@@ -31,7 +31,7 @@ class LoanGroup {
   std::string Run(wire::Op op);
   std::string Run(std::string_view line) { return Run(CommandOp(line)); }
   std::string Read(std::string_view line) { return Text(Read(CommandOp(line))); }
-  // Returns the reply, or "frozen", "lent SLOT", "needs", "late", or the code's number.
+  // Returns the reply, or "frozen", "lent SLOT", "locked", "needs", "late", or the code's number.
   static std::string Text(const wire::Result& result);
 
   // Returns the reply to an op of a loan. kdb.fetch is a read.

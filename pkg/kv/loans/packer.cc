@@ -9,6 +9,7 @@
 #include "pkg/base/damage.h"
 #include "pkg/base/status.h"
 #include "pkg/kv/loans/records.h"
+#include "pkg/redis/glob.h"
 
 namespace kdb::kv {
 namespace {
@@ -16,6 +17,8 @@ namespace {
 constexpr size_t kLeavesOfSmallTree = 16;
 constexpr size_t kBytesOfSmallTree = 16 << 10;
 constexpr size_t kBytesOfTinyValue = 32;
+// The proxy limits a round's listed keys. So it also limits a walk that finds no match.
+constexpr uint64_t kComparedKeysPerListedKey = 16;
 
 // Reading a head counts like packing this much.
 size_t WalkedBytes(std::string_view head) { return 64 + head.size() / 16; }
@@ -51,9 +54,13 @@ absl::StatusOr<bool> Packer::AddPrefix(const wire::Want& want, std::string_view 
     KDB_RETURN_IF_ERROR(AddPartition(each));
   }
   const exec::Partition partition(want.slot, want.database);
+  bool exact = false;
+  const std::string prefix = want.kind == wire::WantKind::kMatches
+                                 ? redis::GlobPrefix(want.key, &exact)
+                                 : std::string(want.key);
   std::string begin, end;
-  exec::HeadKey(partition, std::max(want.key, from), &begin);
-  exec::HeadKey(partition, want.key, &end);
+  exec::HeadKey(partition, std::max<std::string_view>(prefix, from), &begin);
+  exec::HeadKey(partition, prefix, &end);
   while (end.back() == '\xff') end.pop_back();  // the byte of the kind stops this
   ++end.back();
   const auto it = reader_.NewScan(std::min(begin, end), end);
@@ -62,9 +69,10 @@ absl::StatusOr<bool> Packer::AddPrefix(const wire::Want& want, std::string_view 
       next_ = it->key().substr(exec::kKeyPrefixBytes);
       return false;
     }
+    if (!Selects(want, it->key().substr(exec::kKeyPrefixBytes))) continue;
     ++listed_keys_;
-    KDB_RETURN_IF_ERROR(want.kind == wire::WantKind::kNames ? AddName(it->key(), it->value())
-                                                            : AddHead(std::string(it->key())));
+    KDB_RETURN_IF_ERROR(want.kind == wire::WantKind::kKeys ? AddHead(std::string(it->key()))
+                                                           : AddName(it->key(), it->value()));
     walked_bytes_ += WalkedBytes(it->value());
   }
   KDB_RETURN_IF_ERROR(it->status());
@@ -72,14 +80,27 @@ absl::StatusOr<bool> Packer::AddPrefix(const wire::Want& want, std::string_view 
   return true;
 }
 
-std::string Packer::Finish(wire::Parcel parcel, size_t served) {
+bool Packer::Selects(const wire::Want& want, std::string_view key) {
+  constexpr size_t kBytesOfPassedKey = 32;
+  constexpr size_t kComparisonsPerByte = 4;
+  if (want.kind != wire::WantKind::kMatches) return true;
+  ++compared_keys_;
+  walked_bytes_ += kBytesOfPassedKey;
+  return redis::GlobMatch(want.key, key, [this](int64_t comparisons) {
+    walked_bytes_ += static_cast<size_t>(comparisons) / kComparisonsPerByte;
+    return true;
+  });
+}
+
+std::string Packer::Finish(wire::Parcel parcel, wire::LoanAnswer answer) {
   std::string records = records_.Finish();
   parcel.records = records.append(parcel.records);
   const std::string stubs = stubs_.Finish();
   if (!stubs.empty() || !prefixes_.empty()) parcel.listing = {stubs, std::move(prefixes_)};
   const std::string body = wire::EncodeLoanMessage(parcel);
-  wire::LoanAnswer answer{.served = served, .body = body};
-  if (listed_keys_ > 0) answer.progress = {listed_keys_, next_};
+  answer.body = body;
+  const uint64_t keys = listed_keys_ + compared_keys_ / kComparedKeysPerListedKey;
+  if (keys > 0 || !next_.empty()) answer.progress = {keys, next_};
   return wire::EncodeLoanMessage(answer);
 }
 
@@ -146,6 +167,7 @@ absl::Status Packer::AddHead(const std::string& key) {
 
 // A deletion reads the depth of the garbage, and a new key the database's counts.
 absl::Status Packer::AddPartition(exec::Partition partition) {
+  if (!whole_slots_) return absl::OkStatus();
   std::string key, value;
   exec::GarbageKey(partition, 0, &key);
   if (packed_.contains(key)) return absl::OkStatus();

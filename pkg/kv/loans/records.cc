@@ -80,6 +80,38 @@ bool IsValid(const wire::Want& want) {
   return IsRecordKey(want.key) && PartitionOfRecord(want.key) == partition;
 }
 
+uint32_t LevelOfWant(const wire::Want& want) {
+  if (want.kind == wire::WantKind::kMatches) return kPatternLevel;
+  return want.kind > wire::WantKind::kRecord ? kOrderLevel : kFirstLevel;
+}
+
+bool IsPartOfValue(std::string_view key) {
+  const exec::RecordKind kind = exec::KindOfRecord(key);
+  return kind == exec::RecordKind::kPage || kind == exec::RecordKind::kElement;
+}
+
+std::optional<std::string_view> UserKeyOfRecord(std::string_view key) {
+  switch (exec::KindOfRecord(key)) {
+    case exec::RecordKind::kHead:
+      return key.substr(exec::kKeyPrefixBytes);
+    case exec::RecordKind::kExpiry:
+    case exec::RecordKind::kFieldExpiry:
+      return key.substr(exec::kExpiryPrefixBytes);
+    case exec::RecordKind::kScan:
+      return key.substr(exec::kScanPrefixBytes);
+    default:
+      return std::nullopt;
+  }
+}
+
+bool FitsKeyLock(const wire::Change& change) {
+  if (exec::DatabaseOfRecord(change.key) != 0) return false;
+  if (exec::KindOfRecord(change.key) == exec::RecordKind::kGarbage) {
+    return change.kind == wire::Change::Kind::kPut;
+  }
+  return IsPartOfValue(change.key) || UserKeyOfRecord(change.key).has_value();
+}
+
 void LowerBounds(std::string_view key, exec::ExpiryBounds& bounds) {
   const exec::Partition partition = PartitionOfRecord(key);
   const exec::RecordKind kind = exec::KindOfRecord(key);

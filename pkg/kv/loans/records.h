@@ -1,6 +1,7 @@
 // Checks and accounts for the records that pass between lenders and homes.
 #pragma once
 
+#include <optional>
 #include <string_view>
 
 #include "pkg/base/apply_levels.h"
@@ -28,6 +29,17 @@ bool IsSound(const wire::Change& change);
 bool IsSoundStub(const wire::Change& stub);
 // Whether the want's key lies in the slot and the database that it names.
 bool IsValid(const wire::Want& want);
+// Returns the first apply level that knows the want's kind.
+uint32_t LevelOfWant(const wire::Want& want);
+
+// These take a key for which IsRecordKey is true.
+
+// Whether the record is a page or a chunk.
+bool IsPartOfValue(std::string_view key);
+// Returns the user's key of a head or an index record.
+std::optional<std::string_view> UserKeyOfRecord(std::string_view key);
+// Whether a lender can merge the change into a slot that has changed since the lend.
+bool FitsKeyLock(const wire::Change& change);
 
 inline exec::Partition PartitionOfRecord(std::string_view key) {
   return {exec::SlotOfRecord(key), exec::DatabaseOfRecord(key)};

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/container/flat_hash_set.h"
 #include "absl/functional/function_ref.h"
 #include "pkg/base/mutant.h"
 #include "pkg/base/random.h"
@@ -18,7 +19,7 @@
 #include "pkg/exec/scripting/script_runner.h"
 #include "pkg/kv/growth.h"
 #include "pkg/kv/loans/borrowed_reader.h"
-#include "pkg/kv/loans/lender.h"
+#include "pkg/kv/loans/home_locks.h"
 #include "pkg/kv/loans/lender_times.h"
 #include "pkg/kv/loans/records.h"
 #include "pkg/redis/runs_script.h"
@@ -71,10 +72,11 @@ bool UsesUnnamedKeys(const wire::Op& op, uint32_t level) {
 // that does not commit only has to take back its messages.
 class RunExecutor {
  public:
-  RunExecutor(const EntryExecutor::Parts& parts, const wire::Run& run, exec::Environment& entry)
-      : parts_(parts), state_(parts.state), run_(run), entry_(entry) {}
+  RunExecutor(const EntryExecutor::Parts& parts, const wire::Run& run, HomeLocks& locks,
+              exec::Environment& entry)
+      : parts_(parts), state_(parts.state), run_(run), locks_(locks), entry_(entry) {}
 
-  absl::StatusOr<std::string> Execute(wire::Batch& batch, const exec::SlotSet& named);
+  absl::StatusOr<std::string> Execute(wire::Batch& batch);
 
  private:
   struct Borrowed {
@@ -82,7 +84,14 @@ class RunExecutor {
     wire::SlotTotals totals;
   };
 
-  LoanCode Admit(const exec::SlotSet& named);
+  // The generations that a lender has reserved and no op has used: those up to `last`.
+  struct Reserve {
+    uint64_t last = 0;
+    uint64_t left = 0;
+  };
+
+  bool by_keys() const { return run_.keys.has_value(); }
+  LoanCode TakeParcels();
   LoanCode Unpack(std::string_view bytes);
   LoanCode TakeLoan(const wire::Parcel& parcel);
   bool TakeListing(uint64_t lender, const wire::Listing& listing);
@@ -94,7 +103,8 @@ class RunExecutor {
   absl::Status RunOps(wire::Batch& batch, wire::BatchReplyBuilder& results);
   int64_t TimeOfOps() const;
   bool LacksRoom(const wire::Op& op) const;
-  std::string Hold(const exec::SlotSet& named);
+  uint64_t NewGeneration(shard::Slot slot);
+  std::string Hold();
   // Fills outcomes_.
   LoanCode SortChanges();
   void KeepOwnChanges();
@@ -103,9 +113,9 @@ class RunExecutor {
   const EntryExecutor::Parts& parts_;
   GroupState& state_;
   const wire::Run& run_;
+  HomeLocks& locks_;
   exec::Environment& entry_;
   const exec::SlotSet held_ = state_.slots.ownership().owned | state_.slots.ownership().frozen;
-  const exec::SlotSet on_hold_ = state_.ledger.SlotsOf(run_.id);  // since an earlier run
 
   BorrowedReader reader_{parts_.overlay, held_};
   storage::Overlay overlay_{reader_};
@@ -114,8 +124,7 @@ class RunExecutor {
   uint64_t rev_ = state_.system.rev;
   int64_t now_ms_ = state_.system.log_time_ms;
   LenderTimes times_{now_ms_, entry_.calendar, run_.patience_ms};
-  int64_t last_lend_ms_ = 0;      // of the lenders that share the log time
-  bool names_all_slots_ = false;  // of the home
+  int64_t last_lend_ms_ = 0;  // of the lenders that share the log time
   size_t published_bytes_ = 0;
   // The holds on expiry of the home and of each loan. They differ only while a change of them is
   // under way, or after it has failed.
@@ -127,14 +136,11 @@ class RunExecutor {
   redis::DatabaseSet limited_ = entry_.limited;  // with those of the lenders
   exec::SlotSet full_;                           // slots of lenders without room
   std::map<uint64_t, std::string> outcomes_;     // by lender
+  std::map<uint64_t, Reserve> reserves_;         // by lender
 };
 
-absl::StatusOr<std::string> RunExecutor::Execute(wire::Batch& batch, const exec::SlotSet& named) {
-  if (const LoanCode code = Admit(named); code != LoanCode::kDone) {
-    wire::RunAnswer refusal{.code = code, .moved = MovedSlots(state_.slots, named)};
-    if (code == LoanCode::kBusy) refusal.busy = BusySlots(state_, named & ~on_hold_);
-    return wire::EncodeLoanMessage(refusal);
-  }
+absl::StatusOr<std::string> RunExecutor::Execute(wire::Batch& batch) {
+  if (const LoanCode code = TakeParcels(); code != LoanCode::kDone) return RunAnswerOf(code);
   const size_t messages = parts_.outbox.size();
   wire::BatchReplyBuilder results;
   const absl::Status status = RunOps(batch, results);
@@ -145,29 +151,15 @@ absl::StatusOr<std::string> RunExecutor::Execute(wire::Batch& batch, const exec:
   if (!needs && status.ok()) code = hid_held_key_ ? LoanCode::kLevel : SortChanges();
   if (!needs && code == LoanCode::kDone) return Commit(results.Finish());
   parts_.outbox.Rewind(KDB_MUTANT(needs_publishes) ? parts_.outbox.size() : messages);
-  return needs ? Hold(named) : RunAnswerOf(code);
+  return needs ? Hold() : RunAnswerOf(code);
 }
 
-// A backup reads only groups with slots, and a retired home means "aborted". So a group takes no
-// decision while its last slots are leaving.
-LoanCode RunExecutor::Admit(const exec::SlotSet& named) {
-  Ledger& ledger = state_.ledger;
-  const Ownership& ownership = state_.slots.ownership();
-  if (now_ms_ > run_.id.deadline_ms && !KDB_MUTANT(late_run_commits)) return LoanCode::kGone;
-  if (ledger.book().decisions.contains(run_.id)) return LoanCode::kMalformed;
-  if ((named & ~held_).any() || ownership.owned.none()) return LoanCode::kMoved;
-  const exec::SlotSet added = named & ~on_hold_;
-  if ((added & ownership.frozen).any()) return LoanCode::kBusy;
-  if ((added & ledger.lent()).any() || ledger.MustYield(run_.claimant, added, now_ms_)) {
-    if (on_hold_.none()) ledger.Claim(run_.claimant, added, now_ms_, parts_.overlay);
-    return LoanCode::kBusy;
-  }
-  ledger.Release(run_.claimant.id, exec::SlotSet().set(), now_ms_, parts_.overlay);
+LoanCode RunExecutor::TakeParcels() {
   for (const std::string_view parcel : run_.parcels) {
     if (const LoanCode code = Unpack(parcel); code != LoanCode::kDone) return code;
   }
-  slots_.Serve(~ownership.frozen | on_hold_);
-  names_all_slots_ = named == held_;
+  if (by_keys()) reader_.BorrowOnlyKeys();
+  slots_.Serve(~state_.slots.ownership().frozen | locks_.hold().AffectedSlots());
   times_.Join(TimeOfOps(), entry_.hold, run_.parcels, reader_);
   expiry_holds_ = times_.Holds();
   expiry_holds_.push_back(entry_.hold);
@@ -176,9 +168,10 @@ LoanCode RunExecutor::Admit(const exec::SlotSet& named) {
 
 LoanCode RunExecutor::Unpack(std::string_view bytes) {
   const auto parcel = wire::DecodeLoanMessage<wire::Parcel>(bytes);
-  if (!parcel.ok() || parcel->id != run_.id || parcel->lender >= run_.id.home) {
-    return LoanCode::kMalformed;
-  }
+  if (!parcel.ok() || parcel->id != run_.id) return LoanCode::kMalformed;
+  const bool may_lend = by_keys() ? parcel->lender != run_.id.home : parcel->lender < run_.id.home;
+  const bool lends_keys = by_keys() && !parcel->slots.empty();
+  if (!may_lend || parcel->generations.has_value() != lends_keys) return LoanCode::kMalformed;
   const bool converts = entry_.level >= kClockLevel;
   if (parcel->right_from_ms && !converts) return LoanCode::kMalformed;
   if (parcel->listing && entry_.level < kOrderLevel) return LoanCode::kMalformed;
@@ -217,6 +210,7 @@ bool RunExecutor::TakeListing(uint64_t lender, const wire::Listing& listing) {
   }
   for (const wire::Want& want : listing.prefixes) {
     if (!wire::IsPrefix(want.kind) || !IsValid(want) || !IsLentBy(lender, want.slot)) return false;
+    if (by_keys() || entry_.level < LevelOfWant(want)) return false;
     reader_.AddPrefix(want);
   }
   return true;
@@ -239,6 +233,8 @@ LoanCode RunExecutor::TakeLoan(const wire::Parcel& parcel) {
     full_[totals.slot] = parcel.no_room;
   }
   outcomes_.try_emplace(parcel.lender);
+  if (parcel.generations > parcel.rev) return LoanCode::kMalformed;
+  if (parcel.generations) reserves_[parcel.lender] = {parcel.rev, *parcel.generations};
   return LoanCode::kDone;
 }
 
@@ -259,21 +255,26 @@ bool RunExecutor::HidesHeldKey(int64_t newest_hidden_ms, int64_t now_ms) const {
   });
 }
 
-// The ops keep their order as in a session: after one that is not executed, those that may share a
-// slot with it are not executed either.
+// After an op that is not executed, later ops wait for it. With loans of slots, these are the ops
+// that may share a slot with it, as in a session. That rule would spread to most ops of a large
+// batch, so with loans of keys only the ops of its client wait.
 absl::Status RunExecutor::RunOps(wire::Batch& batch, wire::BatchReplyBuilder& results) {
   const storage::Overlay::Meter meter(overlay_);
   exec::Borrowing borrowing;
   if (run_.proxy_level >= kOrderLevel) {
-    reader_.AllowWalks(entry_.hash_seed, state_.ledger.lent() & ~on_hold_);
+    reader_.AllowWalks(entry_.hash_seed, locks_.others().AffectedSlots());
     borrowing.lenders = &reader_;
   }
+  if (run_.proxy_level >= kPatternLevel && entry_.level >= kPatternLevel) reader_.AllowPatterns();
+  auto new_generation = [this](shard::Slot slot) { return NewGeneration(slot); };
+  if (by_keys()) borrowing.new_generation.emplace(new_generation);
   int64_t newest_hidden_ms = 0;
   exec::Environment env{.reader = overlay_,
                         .writer = &overlay_,
                         .hash_seed = entry_.hash_seed,
                         .owned = slots_.ownership().owned,
-                        .lent = (state_.ledger.lent() & ~on_hold_) | *ToSlotSet(run_.barred),
+                        .lent = locks_.others().lent | *ToSlotSet(run_.barred),
+                        .locked = &locks_.others().locked,
                         .limited = limited_,
                         .borrowing = &borrowing,
                         .counts = slots_,
@@ -294,6 +295,8 @@ absl::Status RunExecutor::RunOps(wire::Batch& batch, wire::BatchReplyBuilder& re
                   {.slots = &slots_, .max_written_bytes = wire::kMaxRunBytes, .refused = &refused});
   runner.MeasureWith(parts_.load);
   runner.AllowBorrowing();
+  if (by_keys()) runner.AllowLocked();
+  absl::flat_hash_set<uint32_t> waiting_clients;
   results.Start(0, 0, now_ms_);
   for (size_t i = 0; i < batch.ops.size(); ++i) {
     const bool spent = entry_.usage.steps >= parts_.rules.batch_budget_steps ||
@@ -302,6 +305,11 @@ absl::Status RunExecutor::RunOps(wire::Batch& batch, wire::BatchReplyBuilder& re
       runner.Defer(results);
       continue;
     }
+    if (by_keys() && waiting_clients.contains(run_.clients[i])) {
+      results.AddResult({.code = wire::ResultCode::kFrozen});
+      continue;
+    }
+    if (by_keys()) refused.reset();
     wire::Op& op = batch.ops[i];
     op.may_defer = true;
     op.resume = op.bounded_reply = false;
@@ -315,6 +323,7 @@ absl::Status RunExecutor::RunOps(wire::Batch& batch, wire::BatchReplyBuilder& re
     const int64_t max_steps = parts_.scripts.max_steps();
     const int64_t used = steps_.empty() ? 0 : std::min(steps_[i], max_steps);
     const absl::Status status = runner.Run(op, wire::kMaxRunBytes, results, used);
+    if (by_keys() && !wire::IsFinal(runner.code())) waiting_clients.insert(run_.clients[i]);
     entry_.usage.steps += env.usage.steps - used;
     // A transaction's last command may pass the limit and still commit.
     const bool stopped =
@@ -331,8 +340,8 @@ absl::Status RunExecutor::RunOps(wire::Batch& batch, wire::BatchReplyBuilder& re
 // keeps the time of the attempt's first run if no client can have used its slots since then.
 // An op's deadline still counts in log time.
 int64_t RunExecutor::TimeOfOps() const {
-  if (!names_all_slots_ || on_hold_ != held_) return now_ms_;
-  return std::max(state_.ledger.book().loans.at(run_.id).since_ms, last_lend_ms_);
+  if (locks_.named_slots() != held_ || locks_.hold().slots != held_) return now_ms_;
+  return std::max(locks_.hold().since_ms, last_lend_ms_);
 }
 
 bool RunExecutor::LacksRoom(const wire::Op& op) const {
@@ -342,18 +351,21 @@ bool RunExecutor::LacksRoom(const wire::Op& op) const {
   return full && MayGrow(op, overlay_, entry_.level);
 }
 
-// Without the hold, a counter or a queue here would move on, and the next run would need other
-// keys. Slots that no op names are held only if nobody waits for them.
-std::string RunExecutor::Hold(const exec::SlotSet& named) {
-  Ledger& ledger = state_.ledger;
-  const int64_t now_ms = state_.system.log_time_ms;
-  exec::SlotSet slots = reader_.touched() & ~ledger.lent() & state_.slots.ownership().owned;
-  if (ledger.MustYield(run_.claimant, slots, now_ms)) slots.reset();
-  slots |= named;
-  if (KDB_MUTANT(home_not_held)) slots.reset();
-  ledger.Lend(run_.id, slots, now_ms, parts_.overlay);
-  return wire::EncodeLoanMessage(
-      wire::RunAnswer{.code = LoanCode::kNeeds, .misses = reader_.TakeMisses(), .steps = steps_});
+// A lender of keys goes on counting its rev, so a higher number could be one of its generations.
+uint64_t RunExecutor::NewGeneration(shard::Slot slot) {
+  if (!borrowed_[slot] || KDB_MUTANT(shared_generation)) return ++rev_;
+  Reserve& reserve = reserves_[borrowed_[slot]->lender];
+  if (reserve.left > 0) return reserve.last - --reserve.left;
+  reader_.MissSlot(slot);
+  return ++rev_;
+}
+
+std::string RunExecutor::Hold() {
+  locks_.Hold(reader_.touched());
+  wire::RunAnswer answer{.code = LoanCode::kNeeds, .steps = steps_};
+  if (by_keys()) answer.need_slots = reader_.OpsThatNeedSlots();
+  answer.misses = reader_.TakeMisses();
+  return wire::EncodeLoanMessage(answer);
 }
 
 LoanCode RunExecutor::SortChanges() {
@@ -365,7 +377,7 @@ LoanCode RunExecutor::SortChanges() {
     allowed &= change.kind != wire::Change::Kind::kDeleteRange;
     if (slot >= shard::kSlots || held_[slot]) return;
     // The lender would refuse any other change, and its loan would never end.
-    allowed &= borrowed_[slot] && IsSound(change);
+    allowed &= borrowed_[slot] && IsSound(change) && (!by_keys() || FitsKeyLock(change));
     bytes += change.key.size() + change.value.size();
     if (!allowed || bytes > wire::kMaxRunBytes) return;
     const uint64_t lender = borrowed_[slot]->lender;
@@ -383,8 +395,14 @@ LoanCode RunExecutor::SortChanges() {
                           .changes = records};
     for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
       if (!IsLentBy(lender, slot)) continue;
-      const wire::SlotTotals totals = TotalsOf(slots_, slot);
-      if (totals != borrowed_[slot]->totals) outcome.slots.push_back(totals);
+      const wire::SlotTotals& before = borrowed_[slot]->totals;
+      wire::SlotTotals totals = TotalsOf(slots_, slot);
+      if (totals == before) continue;
+      if (by_keys() && !KDB_MUTANT(outcome_sets_counts)) {
+        totals.keys -= before.keys;
+        totals.expires -= before.expires;
+      }
+      outcome.slots.push_back(totals);
     }
     encoded = wire::EncodeLoanMessage(outcome);
   }
@@ -422,6 +440,36 @@ std::string RunExecutor::Commit(std::string_view results) {
   return wire::EncodeLoanMessage(answer);
 }
 
+// Whether a group at `level` knows all fields of the run, and they fit its number of ops.
+bool IsWellFormed(const wire::Run& run, size_t ops, uint32_t level) {
+  if (run.proxy_level && level < kOrderLevel) return false;
+  if (!run.steps.empty() && (level < kGuardLevel || run.steps.size() != ops)) return false;
+  if (!run.keys) return run.clients.empty();
+  return level >= kKeyLockLevel && run.clients.size() == ops;
+}
+
+// A backup reads only groups with slots, and a retired home means "aborted". So a group takes no
+// decision while its last slots are leaving.
+std::optional<wire::RunAnswer> RefusalOfRun(const wire::Run& run, const GroupState& state,
+                                            HomeLocks& locks) {
+  wire::RunAnswer answer{.moved = MovedSlots(state.slots, locks.named_slots())};
+  const bool changes_kind = (run.keys ? locks.hold().slots : locks.hold().keys.slots()).any();
+  if (state.system.log_time_ms > run.id.deadline_ms && !KDB_MUTANT(late_run_commits)) {
+    answer.code = LoanCode::kGone;
+  } else if (state.ledger.book().decisions.contains(run.id) || changes_kind) {
+    answer.code = LoanCode::kMalformed;
+  } else if (!answer.moved.empty() || state.slots.ownership().owned.none()) {
+    answer.code = LoanCode::kMoved;
+  } else if (std::optional<LockRequest::Refusal> refusal = locks.Admit()) {
+    answer.code = LoanCode::kBusy;
+    answer.busy = std::move(refusal->slots);
+    answer.refused = std::move(refusal->keys);
+  } else {
+    return std::nullopt;
+  }
+  return answer;
+}
+
 }  // namespace
 
 absl::StatusOr<std::string> ExecuteRun(const EntryExecutor::Parts& parts, std::string_view run,
@@ -434,16 +482,20 @@ absl::StatusOr<std::string> ExecuteRun(const EntryExecutor::Parts& parts, std::s
     return RunAnswerOf(LoanCode::kMalformed);
   }
   if (entry.level < wire::LevelOfBatch(batch)) return RunAnswerOf(LoanCode::kMalformed);
-  if (header->proxy_level && entry.level < kOrderLevel) return RunAnswerOf(LoanCode::kMalformed);
-  if (!header->steps.empty() &&
-      (entry.level < kGuardLevel || header->steps.size() != ops->ops.size())) {
+  const std::optional<shard::KeySet> keys = ToKeySet(header->keys);
+  if (!keys || (keys->slots() & ~*named).any() ||
+      !IsWellFormed(*header, ops->ops.size(), entry.level)) {
     return RunAnswerOf(LoanCode::kMalformed);
   }
   size_t bytes = batch.size();
   for (const std::string_view parcel : header->parcels) bytes += parcel.size();
   if (bytes > wire::kMaxRunBytes) return RunAnswerOf(LoanCode::kTooLarge);
+  HomeLocks locks(*header, *named, *keys, parts.state, parts.overlay);
+  if (const auto refusal = RefusalOfRun(*header, parts.state, locks)) {
+    return wire::EncodeLoanMessage(*refusal);
+  }
   // Its copy of the slots is too large for a stack.
-  return std::make_unique<RunExecutor>(parts, *header, entry)->Execute(*ops, *named);
+  return std::make_unique<RunExecutor>(parts, *header, locks, entry)->Execute(*ops);
 }
 
 }  // namespace kdb::kv

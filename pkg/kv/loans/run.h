@@ -1,4 +1,4 @@
-// The home's part of a round: executes clients' ops on its own and on borrowed slots.
+// The home's part of a round: executes clients' ops on its own and on borrowed keys or slots.
 #pragma once
 
 #include <string>

@@ -113,7 +113,7 @@ TEST_F(RunTest, AFirstRunYieldsToAnOlderClaim) {
   TestRound round = Round("MSET {a}k v {h}k v");
   round.run.claimant = {102, kNoon + 1};
   EXPECT_EQ(round.Commit(), LoanCode::kBusy);
-  home_.log.now_ms += Ledger::kClaimMs;
+  home_.log.now_ms += Claims::kClaimMs;
   EXPECT_EQ(round.Commit(), LoanCode::kDone);
 }
 

@@ -14,6 +14,7 @@
 #include "pkg/exec/keyspace/ordered_scan.h"
 #include "pkg/redis/databases.h"
 #include "pkg/shard/database.h"
+#include "pkg/shard/key_set.h"
 #include "pkg/wire/loan.h"
 
 namespace kdb::kv {
@@ -39,8 +40,16 @@ class TestRound {
     for (const wire::Op& op : ops) {
       builder.AddOp(op);
       WantKeysOf(op);
+      ++ops_;
     }
     batch = builder.Finish({.may_step = true, .may_borrow = true});
+  }
+
+  // Makes the round lock keys instead of slots. Call it first. All ops are of one client.
+  TestRound& LockKeys(bool waits = false) {
+    run.keys = {shard::KeySet(home_keys_).ids(), waits};
+    run.clients.assign(ops_, 0);
+    return *this;
   }
 
   // Lends the slots and fetches the records that the next run needs. Stops at a refusal.
@@ -66,7 +75,7 @@ class TestRound {
   // Borrows and runs until the home needs no more.
   wire::LoanCode Commit() {
     wire::LoanCode code = wire::LoanCode::kNeeds;
-    while (code == wire::LoanCode::kNeeds && runs < kMostRuns) {
+    while (code == wire::LoanCode::kNeeds && runs < kMostRuns && answer.need_slots.empty()) {
       code = Borrow();
       if (code == wire::LoanCode::kDone) code = Run();
     }
@@ -106,6 +115,7 @@ class TestRound {
   std::optional<uint32_t> home_level;  // for the lends; with it, the home may convert times
   wire::RunAnswer answer;              // of the last run
   int runs = 0;
+  std::vector<uint64_t> refused;  // the keys that lenders have not granted
 
  private:
   struct Borrowed {
@@ -137,6 +147,7 @@ class TestRound {
   void Want(const wire::Want& want) {
     const uint64_t gid = owner_(want.slot);
     if (gid != run.id.home) return lenders_[gid].wants.push_back(want);
+    home_keys_.push_back(shard::KeyIdOf(want.key));
     if (std::ranges::count(run.slots, want.slot) == 0) run.slots.push_back(want.slot);
   }
 
@@ -148,9 +159,16 @@ class TestRound {
     }
     op.kind = added.empty() ? wire::LoanKind::kFetch : wire::LoanKind::kLend;
     if (!added.empty()) op.home_level = home_level;
-    op.slots.assign(added.begin(), added.end());
+    if (!run.keys) op.slots.assign(added.begin(), added.end());
+    if (run.keys && !added.empty()) {
+      std::vector<shard::KeyId> ids;
+      for (const wire::Want& want : lender.wants) ids.push_back(shard::KeyIdOf(want.key));
+      op.keys = {shard::KeySet(ids).ids(), run.keys->waits};
+    }
     const wire::LoanAnswer lent = Send(gid, op);
+    refused.insert(refused.end(), lent.refused.begin(), lent.refused.end());
     if (lent.code != wire::LoanCode::kDone) return lent.code;
+    if (lent.body.empty()) return wire::LoanCode::kBusy;
     lender.slots.merge(added);
     lender.wants.erase(lender.wants.begin(),
                        lender.wants.begin() + static_cast<ptrdiff_t>(lent.served));
@@ -160,6 +178,8 @@ class TestRound {
 
   const SlotOwners owner_;
   const LoanSender send_;
+  size_t ops_ = 0;
+  std::vector<shard::KeyId> home_keys_;
   std::map<uint64_t, Borrowed> lenders_;
   std::deque<std::string> kept_;  // wants, parcels and answers point into it
 };

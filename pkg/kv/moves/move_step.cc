@@ -113,7 +113,7 @@ std::optional<OpenRound> OldestOpenRound(std::span<const shard::Slot> slots,
   std::optional<OpenRound> oldest;
   auto is_older = [&oldest](int64_t since_ms) { return !oldest || since_ms < oldest->since_ms; };
   for (const auto& [id, loan] : book.loans) {
-    if ((loan.slots & leaving).none() || KDB_MUTANT(move_ignores_loan)) continue;
+    if ((loan.AffectedSlots() & leaving).none() || KDB_MUTANT(move_ignores_loan)) continue;
     if (is_older(loan.since_ms)) oldest = OpenRound{loan.since_ms, {id.home}};
   }
   const bool last = ((ownership.owned | ownership.frozen) & ~leaving).none();

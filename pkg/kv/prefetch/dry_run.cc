@@ -83,7 +83,7 @@ absl::Status DryRun::Run(const PlannedCommand& planned, bool memory_only,
   // A slot that is moving in has only some of its records.
   bool owned = true;
   exec::ForEachSlot(env, *planned.command, planned.args, &positions_,
-                    [&](shard::Slot slot) { owned = owned && env.owned[slot]; });
+                    [&](shard::Slot slot, bool /*locked*/) { owned = owned && env.owned[slot]; });
   if (!owned) return absl::OkStatus();
   std::string reply;
   resp::ReplyWriter writer(resp::Version::kResp2, reply);

@@ -27,7 +27,7 @@ wire::LoanId BeforeAllOf(uint64_t home) {
 
 obs::Counter& SettledCounter(obs::Registry& registry, const std::string& verdict) {
   return registry.AddCounter("kdb_loans_settled_total",
-                             "Slot locks that this leader released in place of a proxy, by verdict",
+                             "Locks that this leader released in place of a proxy, by verdict",
                              {{"verdict", verdict}});
 }
 
@@ -45,18 +45,21 @@ struct Settler::Channel {
 
 Settler::Metrics::Metrics(obs::Registry& registry)
     : open(registry.AddGauge("kdb_loans_open",
-                             "On the leader: slot locks of cross-shard transactions")),
+                             "On the leader: cross-shard transactions that have locks here")),
       lent_slots(
           registry.AddGauge("kdb_loans_lent_slots",
                             "On the leader: slots that cross-shard transactions have locked")),
+      locked_keys(
+          registry.AddGauge("kdb_loans_locked_keys",
+                            "On the leader: keys that cross-shard transactions have locked")),
       oldest_seconds(registry.AddGauge("kdb_loans_oldest_seconds",
-                                       "On the leader: age of the oldest slot lock; 0 if none")),
+                                       "On the leader: age of the oldest lock; 0 if none")),
       decisions(registry.AddGauge(
           "kdb_loans_decisions",
           "On the leader: committed cross-shard transactions that some group may still lack")),
       refused(registry.AddGauge("kdb_loans_refused_outcomes",
                                 "On the leader: committed transactions that another group refuses; "
-                                "the slots stay locked")),
+                                "the keys stay locked")),
       committed(SettledCounter(registry, "committed")),
       aborted(SettledCounter(registry, "aborted")) {}
 
@@ -65,6 +68,7 @@ void Settler::Metrics::Show(const kv::LoanBook& book, int64_t now_ms) const {
   for (const auto& [_, loan] : book.loans) oldest_ms = std::max(oldest_ms, now_ms - loan.since_ms);
   open.Set(static_cast<double>(book.loans.size()));
   lent_slots.Set(static_cast<double>(book.lent.count()));
+  locked_keys.Set(static_cast<double>(book.locked.size()));
   oldest_seconds.Set(static_cast<double>(oldest_ms) / 1000);
   decisions.Set(static_cast<double>(book.decisions.size()));
 }
@@ -209,7 +213,7 @@ bool Settler::Returned(const wire::LoanId& id, uint64_t lender,
   if (refused && ++refusals_[{id, lender}] == kMostRefusals) {
     parts_.logger->error(
         "group {} refuses the changes of a cross-shard transaction that group {} has committed: "
-        "the changes are damaged, or do not match the slot lock. The slots stay locked, and only a "
+        "the changes are damaged, or do not match the lock. The keys stay locked, and only a "
         "new leader tries again; see docs/alerts.md#kdbloanstuck",
         lender, id.home);
   }

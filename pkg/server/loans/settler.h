@@ -69,6 +69,7 @@ class Settler {
 
     obs::Gauge& open;
     obs::Gauge& lent_slots;
+    obs::Gauge& locked_keys;
     obs::Gauge& oldest_seconds;
     obs::Gauge& decisions;
     obs::Gauge& refused;

@@ -64,6 +64,10 @@ constexpr char kRemovalEnds[] = "a removal that ends after several steps";
 constexpr char kScriptKeys[] = "a report of the keys of a script";
 constexpr char kMeetsLoan[] = "an op that meets a lent slot";
 constexpr char kReturnsChanges[] = "a return with changes";
+constexpr char kPartialGrant[] = "a lend that gets some of its keys";
+constexpr char kRefusedKeys[] = "a lend that waits for a key";
+constexpr char kKeyRunCommits[] = "a run with key locks that commits";
+constexpr char kMergesCounts[] = "a return of keys that changes counts";
 constexpr char kHeldKey[] = "a key that is due and outlives an expiry step";
 constexpr char kEviction[] = "a measurement that evicts keys";
 constexpr char kLibraryState[] = "a function that changes the state of its library";
@@ -102,6 +106,10 @@ Coverage::Coverage(uint32_t level)
   for (const std::string_view error : kLimitErrors) others_.emplace(error);
   for (const wire::ResultCode code : kResults) others_.insert(NameOf(code));
   if (level >= kThrottleLevel) others_.insert(NameOf(wire::ResultCode::kThrottled));
+  if (level >= kKeyLockLevel) {
+    others_.insert({NameOf(wire::ResultCode::kLocked), kPartialGrant, kRefusedKeys, kKeyRunCommits,
+                    kMergesCounts});
+  }
   for (const wire::BatchCode code : kRefusals) others_.insert(NameOf(code));
   for (const auto& [kind, code] : kLoanAnswers) others_.insert(NameOf(kind, code));
   for (const wire::LoanCode code : kRunAnswers) others_.insert(NameOf(code));
@@ -145,14 +153,33 @@ void Coverage::NoteResult(const wire::Op& op, const wire::Result& result) {
 
 void Coverage::NoteLoanOp(const wire::Op& op, std::string_view reply) {
   if (wire::IsLoanOp(op, wire::kRunCommand)) {
-    others_.erase(NameOf(wire::DecodeLoanMessage<wire::RunAnswer>(reply).value().code));
+    const wire::LoanCode code = wire::DecodeLoanMessage<wire::RunAnswer>(reply).value().code;
+    others_.erase(NameOf(code));
+    const bool by_keys =
+        wire::DecodeLoanMessage<wire::Run>(op.commands[0][1]).value().keys.has_value();
+    if (by_keys && code == wire::LoanCode::kDone) others_.erase(kKeyRunCommits);
   } else if (wire::IsLoanOp(op, wire::kLoanCommand)) {
     const auto loan = wire::DecodeLoanMessage<wire::LoanOp>(op.commands[0][1]).value();
-    const wire::LoanCode code = wire::DecodeLoanMessage<wire::LoanAnswer>(reply).value().code;
-    others_.erase(NameOf(loan.kind, code));
+    const auto answer = wire::DecodeLoanMessage<wire::LoanAnswer>(reply).value();
+    others_.erase(NameOf(loan.kind, answer.code));
+    NoteKeyLoan(loan, answer);
     const auto outcome = wire::DecodeLoanMessage<wire::Outcome>(loan.outcome);
-    if (code == wire::LoanCode::kDone && outcome.ok() && !outcome->changes.empty()) {
+    if (answer.code == wire::LoanCode::kDone && outcome.ok() && !outcome->changes.empty()) {
       others_.erase(kReturnsChanges);
+    }
+  }
+}
+
+void Coverage::NoteKeyLoan(const wire::LoanOp& op, const wire::LoanAnswer& answer) {
+  if (op.kind == wire::LoanKind::kLend && op.keys) {
+    if (answer.code == wire::LoanCode::kBusy) others_.erase(kRefusedKeys);
+    if (answer.body.empty()) return;
+    key_loans_.insert(op.id);
+    if (!answer.refused.empty()) others_.erase(kPartialGrant);
+  } else if (op.kind == wire::LoanKind::kReturn && key_loans_.erase(op.id) > 0) {
+    const auto outcome = wire::DecodeLoanMessage<wire::Outcome>(op.outcome);
+    if (answer.code == wire::LoanCode::kDone && outcome.ok() && !outcome->slots.empty()) {
+      others_.erase(kMergesCounts);
     }
   }
 }

@@ -9,6 +9,7 @@
 #include "pkg/kv/entry.h"
 #include "pkg/redis/command.h"
 #include "pkg/wire/batch.h"
+#include "pkg/wire/loan.h"
 
 namespace kdb::determinism {
 
@@ -35,10 +36,12 @@ class Coverage {
  private:
   void NoteResult(const wire::Op& op, const wire::Result& result);
   void NoteLoanOp(const wire::Op& op, std::string_view reply);
+  void NoteKeyLoan(const wire::LoanOp& op, const wire::LoanAnswer& answer);
   void NoteStep(const wire::Op& op, const wire::Result& result);
 
   std::vector<const redis::Command*> rows_;
   std::set<std::string> others_;
+  std::set<wire::LoanId> key_loans_;
 };
 
 }  // namespace kdb::determinism

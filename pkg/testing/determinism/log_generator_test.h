@@ -101,10 +101,13 @@ class LogGenerator {
 
   // --- Loans, in log_loans_test.cc. The group is a lender or the home, and peers do the rest.
   void AddRound();
-  std::vector<wire::Op> DrawRoundOps(bool is_home);
+  void UpdatePeers();
+  std::vector<wire::Op> DrawRoundOps(uint64_t home, bool by_keys);
   std::string SendInRound(uint64_t gid, const wire::Op& op, size_t op_memory);
   // Others want the slots of a round that has borrowed or held them.
   void AddRivals(kv::TestRound& round);
+  // Others want a locked key, and change its neighbors.
+  void AddKeyRivals(kv::TestRound& round);
 
   uint32_t level() const { return outcome_.level; }
 
@@ -122,6 +125,7 @@ class LogGenerator {
   size_t large_key_cases_ = 0;
   uint64_t rounds_ = 0;
   std::optional<kv::LoanPeers> peers_;
+  bool peers_lock_keys_ = false;
   bool peers_ahead_ = false;
   std::vector<Unfinished> unfinished_;          // the oldest are abandoned
   std::deque<std::vector<std::string>> texts_;  // ops point into them

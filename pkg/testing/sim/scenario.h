@@ -59,7 +59,7 @@ enum class LossAt {
   kHandedOver,  // it has handed a slot over, and meta does not know that yet
   kImporting,   // it imports a slot
   kReceiving,   // a source has handed it a slot
-  kLent,        // it has lent a slot to a command that its home has committed
+  kLent,        // it has lent keys or slots to a command that its home has committed
   kDecided,     // it is the home of such a command
 };
 // In the order of LossAt.

@@ -37,8 +37,10 @@ struct Report {
   uint64_t restored_times = 0;  // from the archive
   uint64_t restored_copies = 0;
   uint64_t bank_transfers = 0;
-  uint64_t decisions = 0;  // these two as SlotWatch has them
+  uint64_t decisions = 0;  // these four as SlotWatch has them
   uint64_t holds = 0;
+  uint64_t key_loans = 0;
+  uint64_t slot_loans = 0;
   uint64_t tries_answered = 0;                 // scripts that needed no log
   uint64_t tries_logged = 0;                   // scripts that were tried as reads in vain
   std::map<std::string, uint64_t> rescues{};   // how often each case of a rescue came about

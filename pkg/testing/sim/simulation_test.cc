@@ -114,6 +114,8 @@ TEST(SimulationDeterminismTest, SameTraceWithRounds) {
   EXPECT_EQ(report.problems, std::vector<std::string>());
   EXPECT_GT(report.decisions, 0u);
   EXPECT_GT(report.holds, 0u);
+  EXPECT_GT(report.key_loans, 0u);
+  EXPECT_GT(report.slot_loans, 0u);
   EXPECT_EQ(report.trace_hash, TraceOf(scenario));
 }
 

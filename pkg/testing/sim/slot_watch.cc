@@ -1,6 +1,8 @@
 #include "pkg/testing/sim/slot_watch.h"
 
 #include <algorithm>
+#include <optional>
+#include <set>
 #include <tuple>
 
 #include "pkg/base/check.h"
@@ -10,10 +12,11 @@
 #include "pkg/exec/keyspace/database.h"
 #include "pkg/exec/keyspace/encoding.h"
 #include "pkg/exec/keyspace/open_copies.h"
+#include "pkg/exec/keyspace/page.h"
+#include "pkg/kv/loans/records.h"
 #include "pkg/redis/table/internal_commands.h"
 #include "pkg/shard/rescues.h"
 #include "pkg/storage/system_record.h"
-#include "pkg/testing/sim/slot_history.h"
 
 namespace kdb::sim {
 namespace {
@@ -89,6 +92,23 @@ uint64_t NewestOpenCopy(shard::Slot slot, std::string_view record) {
   return newest;
 }
 
+// Returns 0 for a value that has never had pages or chunks.
+uint64_t GenerationOfValue(const exec::Head& head) {
+  exec::TreeRoot root;
+  const bool is_tree = head.type != exec::Type::kString && exec::DecodeRoot(head.payload, &root);
+  return is_tree ? root.generation : head.generation;
+}
+
+SlotLocks LocksIn(const kv::Locks& locks, shard::Slot slot) {
+  auto is_here = [slot](shard::KeyId key) { return shard::SlotOfKeyId(key) == slot; };
+  return {locks.lent[slot], locks.locked.Where(is_here).ids()};
+}
+
+exec::SlotSet SlotsWithOtherLocks(const kv::Locks& a, const kv::Locks& b) {
+  return (a.lent ^ b.lent) | a.locked.Without(b.locked).slots() |
+         b.locked.Without(a.locked).slots();
+}
+
 auto Progress(const kv::SlotRecord& r) { return std::tuple(r.epoch, r.move, r.attempt); }
 
 }  // namespace
@@ -103,18 +123,23 @@ absl::StatusOr<SlotWatch::Seen> SlotWatch::Read(const storage::Reader& state, sh
   seen.newest_rev = seen.record.deletion;
   const kv::KeyRange range = kv::RecordsOfSlot(slot);
   const std::unique_ptr<storage::Iterator> it = state.NewScan(range.lower, range.upper);
+  std::set<std::pair<uint8_t, uint64_t>> generations;  // with their databases
   for (it->SeekToFirst(); it->Valid(); it->Next()) {
     ++seen.records;
-    seen.digest += HashOfRecord(it->key(), it->value());
+    const uint64_t hash = HashOfRecord(it->key(), it->value());
+    seen.digest.all += hash;
+    const uint8_t database = exec::DatabaseOfRecord(it->key());
+    const std::optional<std::string_view> key = kv::UserKeyOfRecord(it->key());
+    if (key && database == 0) seen.digest.keys[shard::KeyIdOf(*key, slot)] += hash;
     const exec::RecordKind kind = exec::KindOfRecord(it->key());
     // Databases 1 to 15 note deletions and flushes in records of their own.
     if (kind == exec::RecordKind::kDeletion) {
       seen.newest_rev = std::max(seen.newest_rev, ByteReader(it->value()).Varint());
     } else if (kind == exec::RecordKind::kDatabase) {
-      exec::DatabaseRecord database;
-      KDB_CHECK(exec::DecodeDatabase(it->value(), &database), "slot {} has a bad database", slot);
-      seen.flushed = database.flushed;
-      seen.newest_rev = std::max(seen.newest_rev, database.flushed);
+      exec::DatabaseRecord record;
+      KDB_CHECK(exec::DecodeDatabase(it->value(), &record), "slot {} has a bad database", slot);
+      seen.flushed = record.flushed;
+      seen.newest_rev = std::max(seen.newest_rev, record.flushed);
     } else if (kind == exec::RecordKind::kCopies) {
       seen.newest_copy = std::max(seen.newest_copy, NewestOpenCopy(slot, it->value()));
     }
@@ -123,6 +148,9 @@ absl::StatusOr<SlotWatch::Seen> SlotWatch::Read(const storage::Reader& state, sh
     exec::Head head;
     KDB_CHECK(exec::DecodeHead(it->value(), &head), "slot {} has a bad head", slot);
     ++seen.heads;
+    if (const uint64_t generation = GenerationOfValue(head); generation != 0) {
+      seen.shares_generation |= !generations.emplace(database, generation).second;
+    }
     seen.newest_rev = std::max(seen.newest_rev, head.rev);
     seen.newest_copy = std::max(seen.newest_copy, head.mark.id);
     if (!head.expire_ms.has_value()) seen.lasting_digest += HashWithoutMark(it->key(), head);
@@ -131,7 +159,7 @@ absl::StatusOr<SlotWatch::Seen> SlotWatch::Read(const storage::Reader& state, sh
   return seen;
 }
 
-absl::StatusOr<uint64_t> SlotWatch::DigestOf(const storage::Reader& state, shard::Slot slot) {
+absl::StatusOr<SlotDigest> SlotWatch::DigestOf(const storage::Reader& state, shard::Slot slot) {
   KDB_ASSIGN_OR_RETURN(const Seen seen, Read(state, slot));
   return seen.digest;
 }
@@ -142,27 +170,24 @@ absl::Status SlotWatch::Written(uint64_t gid, const storage::Reader& state,
   Group& group = groups_[gid];
   if (system.applied_index <= group.applied) return absl::OkStatus();
   KDB_ASSIGN_OR_RETURN(kv::LoanBook book, kv::ReadLoanBook(state));
-  const exec::SlotSet stay_lent = FollowLoans(gid, group.book, book);
-  const exec::SlotSet changed = slots | (book.lent ^ group.book.lent);
+  const kv::Locks staying = FollowLoans(gid, group.book, book);
+  const exec::SlotSet changed = slots | SlotsWithOtherLocks(book, group.book);
   for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
     if (!changed[slot]) continue;
     KDB_ASSIGN_OR_RETURN(Seen now, Read(state, slot));
     const Seen& before = group.slots[slot];
-    now.lent = book.lent[slot];
-    KDB_CHECK(!stay_lent[slot] || before.digest == now.digest,
-              "slot {} of group {} has changed while it was lent", slot, gid);
-    KDB_CHECK(!now.lent || now.record.held(), "group {} has handed over the lent slot {}", gid,
-              slot);
+    now.locks = LocksIn(book, slot);
+    CheckLocks(gid, slot, staying, before, now);
     const bool had_it = now.record.held() || now.record.state == SlotState::kMoved;
     now.held_epoch = now.record.held() ? now.record.epoch : before.held_epoch;
     CheckChange(gid, slot, before, now);
     if (now.record.held()) CheckHeld(gid, slot, now, system.rev);
     if (now.record.held() && on_held_ && !shard::IsAbandoned(catalog_, gid)) {
-      on_held_(slot, now.lent ? SlotHistory::kLent : now.digest);
+      on_held_(slot, now.digest, now.locks);
     }
     KDB_CHECK(had_it || now.record.state == SlotState::kImporting || now.records == 0,
               "group {} has {} records of slot {}, which is absent", gid, now.records, slot);
-    group.slots[slot] = now;
+    group.slots[slot] = std::move(now);
   }
   group.applied = system.applied_index;
   group.level = system.apply_level;
@@ -171,19 +196,36 @@ absl::Status SlotWatch::Written(uint64_t gid, const storage::Reader& state,
   return on_newer ? on_newer(gid, state, changed) : absl::OkStatus();
 }
 
-exec::SlotSet SlotWatch::FollowLoans(uint64_t gid, const kv::LoanBook& before,
-                                     const kv::LoanBook& now) {
+kv::Locks SlotWatch::FollowLoans(uint64_t gid, const kv::LoanBook& before,
+                                 const kv::LoanBook& now) {
   for (const auto& [id, decision] : now.decisions)
     decisions_ += before.decisions.contains(id) ? 0 : 1;
-  exec::SlotSet stay_lent;
+  kv::Locks staying;
   for (const auto& [id, loan] : now.loans) {
     if (const auto old = before.loans.find(id); old != before.loans.end()) {
-      stay_lent |= old->second.slots & loan.slots;
+      staying.lent |= old->second.slots & loan.slots;
+      staying.locked.Add(loan.keys);
     } else if (id.home == gid) {
       ++holds_;
+    } else {
+      ++(loan.keys.empty() ? slot_loans_ : key_loans_);
     }
   }
-  return stay_lent;
+  return staying;
+}
+
+void SlotWatch::CheckLocks(uint64_t gid, shard::Slot slot, const kv::Locks& staying,
+                           const Seen& before, const Seen& now) {
+  KDB_CHECK(!staying.lent[slot] || before.digest.all == now.digest.all,
+            "slot {} of group {} has changed while it was locked", slot, gid);
+  for (const shard::KeyId key : now.locks.keys) {
+    KDB_CHECK(!staying.locked.contains(key) || before.digest.OfKey(key) == now.digest.OfKey(key),
+              "a key in slot {} of group {} has changed while it was locked", slot, gid);
+  }
+  KDB_CHECK(!now.locks.whole || now.locks.keys.empty(),
+            "slot {} of group {} has a slot lock and a key lock", slot, gid);
+  KDB_CHECK(!now.locks.any() || now.record.held(), "group {} has handed over slot {} with a lock",
+            gid, slot);
 }
 
 void SlotWatch::CheckChange(uint64_t gid, shard::Slot slot, const Seen& before,
@@ -195,7 +237,8 @@ void SlotWatch::CheckChange(uint64_t gid, shard::Slot slot, const Seen& before,
   const bool stays_frozen = was.state == SlotState::kFrozen && was.move == is.move &&
                             was.attempt == is.attempt &&
                             (is.state == SlotState::kFrozen || is.state == SlotState::kMoved);
-  KDB_CHECK(!stays_frozen || before.lent || before.digest == now.digest,
+  const bool lock_ended = before.locks.any() && before.locks != now.locks;
+  KDB_CHECK(!stays_frozen || lock_ended || before.digest.all == now.digest.all,
             "slot {} of group {} has changed while it was frozen", slot, gid);
   const bool had_data = was.held() || was.state == SlotState::kMoved;
   const bool deleted = is.state == SlotState::kAbsent || is.state == SlotState::kImporting;
@@ -209,6 +252,8 @@ void SlotWatch::CheckHeld(uint64_t gid, shard::Slot slot, const Seen& now, uint6
   KDB_CHECK(now.heads == now.record.keys && now.expiries == now.record.expires,
             "slot {} of group {} counts {} keys and {} expiries, but has {} and {}", slot, gid,
             now.record.keys, now.record.expires, now.heads, now.expiries);
+  KDB_CHECK(!now.shares_generation, "two values in slot {} of group {} have one generation", slot,
+            gid);
   const uint64_t newest = std::max(now.newest_rev, now.newest_copy);
   KDB_CHECK(newest <= rev, "slot {} has rev {}, ahead of its group {} with {}", slot, newest, gid,
             rev);

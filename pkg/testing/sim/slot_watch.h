@@ -1,9 +1,11 @@
 // The invariants of moves (design 5), judged by what the shard groups write to their engines:
 //   1. At most one group has a slot owned or frozen, and it has all that the last one had.
 //   2. A slot's (epoch, move, attempt) only grows, and its record is never deleted.
-//   3. Nothing changes under the prefix of a frozen or lent slot, except at the end of its loan.
+//   3. A frozen slot, a lent slot and a locked key change only at the end of a loan. A slot with a
+//      lock is not handed over.
 //   4. A source deletes a slot only after the target owns it.
-//   5. In an owned or frozen slot, the counts match the records, and no rev exceeds the group's.
+//   5. In an owned or frozen slot, the counts match the records, no rev exceeds the group's, and
+//      no two values share pages or chunks.
 // keyspace_checks.h has the sixth: a command for all groups covers each slot once.
 // An abandoned group does not count as an owner.
 #pragma once
@@ -20,6 +22,7 @@
 #include "pkg/kv/loans/ledger.h"
 #include "pkg/kv/system_records.h"
 #include "pkg/testing/engine/forwarding_engine.h"
+#include "pkg/testing/sim/slot_history.h"
 #include "proto/catalog.pb.h"
 
 namespace kdb::sim {
@@ -28,15 +31,15 @@ namespace kdb::sim {
 // the process (KDB_CHECK). Not thread-safe.
 class SlotWatch {
  public:
-  // Gets the digest of a slot that the group which holds it has written, or SlotHistory::kLent.
-  using OnHeld = std::function<void(shard::Slot, uint64_t digest)>;
+  // Gets a slot that the group which holds it has written, locked or unlocked.
+  using OnHeld = std::function<void(shard::Slot, const SlotDigest&, const SlotLocks&)>;
 
   // `catalog`, always the newest one, outlives it.
   explicit SlotWatch(const catalog::Catalog& catalog, OnHeld on_held = {})
       : catalog_(catalog), on_held_(std::move(on_held)) {}
 
   // It covers every byte of the slot's records.
-  static absl::StatusOr<uint64_t> DigestOf(const storage::Reader& state, shard::Slot slot);
+  static absl::StatusOr<SlotDigest> DigestOf(const storage::Reader& state, shard::Slot slot);
 
   // A replica of the group has written these slots. Errors are those of reading its state.
   absl::Status Written(uint64_t gid, const storage::Reader& state, const exec::SlotSet& slots);
@@ -58,6 +61,9 @@ class SlotWatch {
   // Committed runs, and runs that lacked records. A write of the engine can hide a short one.
   uint64_t decisions() const { return decisions_; }
   uint64_t holds() const { return holds_; }
+  // Loans of each kind at lenders.
+  uint64_t key_loans() const { return key_loans_; }
+  uint64_t slot_loans() const { return slot_loans_; }
   // True if each group of the catalog owns exactly its slots, and has no records of others.
   bool MatchesCatalog() const;
 
@@ -65,7 +71,7 @@ class SlotWatch {
   struct Seen {
     bool has_record = false;
     kv::SlotRecord record;
-    bool lent = false;
+    SlotLocks locks;
     uint64_t held_epoch = 0;  // when the group last had the slot owned or frozen
     uint64_t records = 0;
     uint64_t heads = 0;
@@ -73,7 +79,8 @@ class SlotWatch {
     uint64_t newest_rev = 0;   // of a write or a deletion
     uint64_t newest_copy = 0;  // the highest id of a mark, or generation of an open copy
     uint64_t flushed = 0;      // the rev before the last flush of the slot's second database
-    uint64_t digest = 0;
+    SlotDigest digest;
+    bool shares_generation = false;
     uint64_t lasting_digest = 0;  // of the heads without an expiry, apart from their marks
   };
   struct Group {
@@ -90,8 +97,10 @@ class SlotWatch {
 
   static absl::StatusOr<Seen> Read(const storage::Reader& state, shard::Slot slot);
   void CheckChange(uint64_t gid, shard::Slot slot, const Seen& before, const Seen& now) const;
-  // Counts what is new in the book. Returns the slots whose loan goes on.
-  exec::SlotSet FollowLoans(uint64_t gid, const kv::LoanBook& before, const kv::LoanBook& now);
+  // Counts what is new in the book. Returns the keys and slots whose loan goes on.
+  kv::Locks FollowLoans(uint64_t gid, const kv::LoanBook& before, const kv::LoanBook& now);
+  static void CheckLocks(uint64_t gid, shard::Slot slot, const kv::Locks& staying,
+                         const Seen& before, const Seen& now);
   void CheckHeld(uint64_t gid, shard::Slot slot, const Seen& now, uint64_t rev);
   uint64_t EpochInCatalog(shard::Slot slot) const;
 
@@ -103,6 +112,8 @@ class SlotWatch {
   uint64_t moved_ = 0;
   uint64_t decisions_ = 0;
   uint64_t holds_ = 0;
+  uint64_t key_loans_ = 0;
+  uint64_t slot_loans_ = 0;
 };
 
 // Tells the watch which slots each write touches.

@@ -40,6 +40,18 @@ class SlotWatchDeathTest : public ::testing::Test {
     batch->Put(storage::SystemRecordKey(), storage::EncodeSystemRecord(system));
     ASSERT_TRUE(engine.Write(*batch).ok());
   }
+  // Locks a key of the slot, whose state stays as it is.
+  void Lock(std::string_view key) {
+    kv::Ledger ledger = kv::Ledger::Load(source_).value();
+    storage::Overlay overlay(source_);
+    ledger.LendKeys({.home = 2, .low = index_}, shard::KeySet({shard::KeyIdOf(key, kSlot)}), 0,
+                    overlay);
+    const std::unique_ptr<storage::WriteBatch> batch = source_.NewBatch();
+    overlay.AddTo(*batch);
+    ledger.WriteChanged(*batch);
+    ASSERT_TRUE(source_.Write(*batch).ok());
+    Write(source_, watch_.RecordOf(1, kSlot), "v");
+  }
   void HandOver() { Write(source_, {State::kMoved, 9, 9, 5, 2, 1}, "v"); }
   void Purge() { Write(source_, {State::kAbsent, 9, 9, 5, 2, 0}, ""); }
 
@@ -96,6 +108,27 @@ TEST_F(SlotWatchDeathTest, AcceptsAStepOfACopyInTheWriteThatOwnsTheSlot) {
   EXPECT_DEATH(Write(target_, owned_, "v", /*group_rev=*/3), "ahead of its group");
   Write(target_, owned_, "v", /*group_rev=*/4);
   EXPECT_EQ(watch_.moved(), 1u);
+}
+
+TEST_F(SlotWatchDeathTest, OnlyTheNeighborsOfALockedKeyMayChange) {
+  const kv::SlotRecord thawed{State::kOwned, 1, 9, 5, 0, 1};
+  Write(source_, thawed, "v");
+  Lock("neighbor");
+  Write(source_, thawed, "w");
+  Lock("k");
+  EXPECT_DEATH(Write(source_, thawed, "w"), "a key .* while it was locked");
+  EXPECT_DEATH(HandOver(), "handed over slot 7 with a lock");
+  EXPECT_EQ(watch_.key_loans(), 2u);
+}
+
+TEST_F(SlotWatchDeathTest, NoticesTwoValuesWithOneGeneration) {
+  for (const char* name : {"a", "b"}) {
+    std::string key;
+    exec::HeadKey(kSlot, name, &key);
+    exec::EncodeHead({.expire_ms = std::nullopt, .generation = 2, .bytes_apart = 9, .payload = {}},
+                     &more_[key]);
+  }
+  EXPECT_DEATH(Write(source_, {State::kOwned, 1, 9, 5, 0, 3}, "v"), "one generation");
 }
 
 TEST_F(SlotWatchDeathTest, NoticesEachViolation) {

@@ -86,8 +86,9 @@ struct World {
   std::vector<std::string> problems;
   catalog::Catalog catalog;  // the newest that any process has had
   SlotHistory history;
-  SlotWatch slots{catalog, [this](shard::Slot slot, uint64_t digest) {
-                    history.Note(slot, loop.Now(), digest);
+  SlotWatch slots{catalog,
+                  [this](shard::Slot slot, const SlotDigest& digest, const SlotLocks& locks) {
+                    history.Note(slot, loop.Now(), digest, locks);
                   }};
   ElementLedger elements;
   uint64_t put_backs = 0;  // of elements whose consumers had left

@@ -41,6 +41,7 @@ Stock::Stock(const Scenario& scenario)
               Shelf{{BankKey("sorted", 0, 2), BankKey("sorted", 2, 2), BankKey("sorted", 5, 2)},
                     {"zrange", "0", "-1"}}},
       twins{BankKey("twin", 1), BankKey("twin", 4)},
+      neighbors{BankKey("neighbor", 1), BankKey("neighbor", 4)},
       marker(BankKey("filled", 2, 1)) {
   const size_t bytes =
       std::min(scenario.replica.shard.rules.limits.page_bytes / 2, kLargestStockElement);
@@ -62,12 +63,12 @@ std::string Stock::Check(const std::vector<resp::Reply>& listings, bool may_be_e
 
 void Porter::Act() {
   if (!stock_.filled) return Fill();
-  const uint64_t kind = random_.Uniform(12);
+  const uint64_t kind = random_.Uniform(15);
   if (kind < 3) return UseLists();
   if (kind < 5) return UseSets();
   if (kind < 6) return UseSortedSets();
   if (kind < 7) return Count(stock_.shelves[random_.Uniform(stock_.shelves.size())]);
-  UseTwins();
+  kind < 12 ? UseTwins() : UseNeighbors();
 }
 
 // Another porter can rename a key first, or write to it between the steps of a copy.
@@ -140,6 +141,14 @@ void Porter::UseTwins() {
     world_.Problem(fmt::format("two keys that expire together differ: '{}' and '{}'",
                                reply.elements[0].text, reply.elements[1].text));
   });
+}
+
+// SlotWatch judges the counts.
+void Porter::UseNeighbors() {
+  const std::string& key = stock_.neighbors[random_.Uniform(stock_.neighbors.size())];
+  if (random_.OneIn(2)) return Command({"del", key}, LeaveToCount);
+  const std::string ttl = std::to_string(1 + random_.Uniform(kLongestTwinTtlMs));
+  Command({"set", key, "v", "px", ttl}, LeaveToCount);
 }
 
 Words Porter::Shuffled(Stock::Type type) {

@@ -25,7 +25,7 @@ struct Stock {
   enum Type : uint8_t { kLists, kSets, kSortedSets };
   // With small pages, a loan brings only the edges of a collection of this size.
   static constexpr size_t kElements = 60;
-  static constexpr size_t kMostKeys = 12;
+  static constexpr size_t kMostKeys = 14;
 
   explicit Stock(const Scenario& scenario);
 
@@ -35,6 +35,7 @@ struct Stock {
   Words elements;  // sorted
   std::array<Shelf, 3> shelves;
   Words twins;         // they get the same value and expiry; they share the slots of accounts
+  Words neighbors;     // they come and go in the slots of the twins, and so change their counts
   std::string marker;  // exists once the shelves are filled
   bool filled = false;
 };
@@ -56,6 +57,7 @@ class Porter final : public BankClient {
   void UseSets();
   void UseSortedSets();
   void UseTwins();
+  void UseNeighbors();
   // Returns the shelf's keys in a random order.
   Words Shuffled(Stock::Type type);
 

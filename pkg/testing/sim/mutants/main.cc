@@ -64,6 +64,8 @@ const char* UnitTestProgram(Finder finder) {
       return KDB_NET_TEST;
     case Finder::kProxyTest:
       return KDB_PROXY_TEST;
+    case Finder::kRoundsTest:
+      return KDB_ROUNDS_TEST;
     case Finder::kRoutingTest:
       return KDB_ROUTING_TEST;
     case Finder::kRpcTest:

@@ -191,7 +191,7 @@ void RescueRun::RunFaults() {
   rescuer_->Heal();
 }
 
-// Commands across groups have their home in the highest group. A second loss may hit a target.
+// A second loss may hit a target.
 void RescueRun::Strike(LossAt at) {
   std::vector<uint64_t> gids;
   for (const catalog::Group& group : world_.catalog.groups()) {
@@ -201,8 +201,6 @@ void RescueRun::Strike(LossAt at) {
       gids.push_back(group.gid());
     }
   }
-  if (gids.size() > 1 && at == LossAt::kLent) gids.pop_back();
-  if (gids.size() > 1 && at == LossAt::kDecided) gids.erase(gids.begin());
   if (gids.empty()) return;
   const bool newest = !losses_.empty() && random_.OneIn(2);
   const uint64_t gid = newest ? gids.back() : gids[random_.Uniform(gids.size())];

@@ -86,6 +86,8 @@ class Suite {
   uint64_t bank_transfers_ = 0;
   uint64_t decisions_ = 0;
   uint64_t holds_ = 0;
+  uint64_t key_loans_ = 0;
+  uint64_t slot_loans_ = 0;
   uint64_t tries_answered_ = 0;
   uint64_t tries_logged_ = 0;
   double simulated_seconds_ = 0;
@@ -120,10 +122,10 @@ std::string Suite::Weakness() const {
     return fmt::format("{} of {} commands were answered while faults went on, not {} %", in_faults_,
                        commands, kLeastPercentAnswered);
   }
-  if (options_.all_kinds &&
-      (changes_ == 0 || transfers_ == 0 || snapshots_ == 0 ||
-       (ended_ >= kRunsWithMoves &&
-        std::min({moved_slots_, cancels_, retired_, steps_, held_, decisions_, holds_}) == 0))) {
+  if (options_.all_kinds && (changes_ == 0 || transfers_ == 0 || snapshots_ == 0 ||
+                             (ended_ >= kRunsWithMoves &&
+                              std::min({moved_slots_, cancels_, retired_, steps_, held_, decisions_,
+                                        holds_, key_loans_, slot_loans_}) == 0))) {
     return fmt::format("nothing of some kind was carried out: {}", CarriedOut());
   }
   if (options_.all_kinds && ended_ >= kRunsWithMoves &&
@@ -160,9 +162,9 @@ std::string Suite::CarriedOut() const {
   return fmt::format(
       "{} changes of members, {} transfers of leadership, {} snapshots, {} slots moved under "
       "faults, {} moves cancelled, {} groups retired, {} steps of large keys, {} writes held, "
-      "{} rounds committed, {} that lacked records",
+      "{} rounds committed, {} that lacked records, {} loans of keys, {} of slots",
       changes_, transfers_, snapshots_, moved_slots_, cancels_, retired_, steps_, held_, decisions_,
-      holds_);
+      holds_, key_loans_, slot_loans_);
 }
 
 std::optional<Scenario> Suite::Next() {
@@ -198,6 +200,8 @@ void Suite::Count(uint64_t number, Result result) {
   bank_transfers_ += report.bank_transfers;
   decisions_ += report.decisions;
   holds_ += report.holds;
+  key_loans_ += report.key_loans;
+  slot_loans_ += report.slot_loans;
   tries_answered_ += report.tries_answered;
   tries_logged_ += report.tries_logged;
   simulated_seconds_ += report.simulated_seconds;

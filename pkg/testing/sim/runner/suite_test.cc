@@ -83,6 +83,8 @@ TEST(SuiteTest, EveryCommandMustSucceedInSomeRun) {
                 .held = 1,
                 .decisions = 1,
                 .holds = 1,
+                .key_loans = 1,
+                .slot_loans = 1,
                 .tries_answered = 1,
                 .tries_logged = 1};
   for (const redis::Command* row : testing::ShardRows()) report.rows.emplace(row->name);

@@ -26,6 +26,8 @@ Report ReportOf(const World& world, const Cluster& cluster, const OpLog& log) {
   report.held = world.held;
   report.decisions = world.slots.decisions();
   report.holds = world.slots.holds();
+  report.key_loans = world.slots.key_loans();
+  report.slot_loans = world.slots.slot_loans();
   for (const auto& proxy : cluster.proxies()) {
     const routing::RouterMetrics metrics = proxy->router_metrics();
     report.tries_answered += static_cast<uint64_t>(metrics.tries_answered.Value());

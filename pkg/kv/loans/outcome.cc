@@ -1,0 +1,80 @@
+#include "pkg/kv/loans/outcome.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "pkg/base/apply_levels.h"
+#include "pkg/base/coding.h"
+#include "pkg/base/mutant.h"
+#include "pkg/base/status.h"
+#include "pkg/exec/keyspace/garbage.h"
+#include "pkg/kv/loans/records.h"
+#include "pkg/kv/time_crossing.h"
+
+namespace kdb::kv {
+namespace {
+
+// Pages, chunks and garbage do not name their key. `change` is sound.
+bool IsChangeOfKeys(const wire::Change& change, const shard::KeySet& keys) {
+  const shard::Slot slot = exec::SlotOfRecord(change.key);
+  if (!keys.slots()[slot] || !FitsKeyLock(change)) return false;
+  const std::optional<std::string_view> key = UserKeyOfRecord(change.key);
+  return !key || keys.contains(*key, slot);
+}
+
+// Returns the slots' totals after the outcome, or nullopt if they do not fit the loan.
+std::optional<std::vector<wire::SlotTotals>> TotalsAfter(const wire::Outcome& outcome,
+                                                         const Loan& loan, const Slots& slots) {
+  const exec::SlotSet affected = loan.AffectedSlots();
+  std::vector<wire::SlotTotals> all = outcome.slots;
+  for (wire::SlotTotals& totals : all) {
+    if (totals.slot >= shard::kSlots || !affected[totals.slot]) return std::nullopt;
+    if (loan.keys.empty() || KDB_MUTANT(outcome_sets_counts)) continue;
+    const wire::SlotTotals before = TotalsOf(slots, totals.slot);
+    totals.keys += before.keys;
+    totals.expires += before.expires;
+    totals.deletion = std::max(totals.deletion, before.deletion);
+    if (std::max(totals.keys, totals.expires) > INT64_MAX) return std::nullopt;  // below zero
+  }
+  return all;
+}
+
+absl::Status StoreChange(const wire::Change& change, const Loan& loan, storage::Overlay& writer) {
+  if (change.kind == wire::Change::Kind::kDelete) {
+    writer.Delete(change.key);
+  } else if (loan.keys.empty() || exec::KindOfRecord(change.key) != exec::RecordKind::kGarbage) {
+    writer.Put(change.key, change.value);
+  } else if (LoadBig<uint64_t>(change.key.data() + exec::kKeyPrefixBytes) != 0) {
+    // Record 0 only counts the others, and this group has its own count.
+    return exec::PushGarbage(writer, PartitionOfRecord(change.key), change.value);
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+// Versions and generations come from rev, so it must not repeat a value that the records have. A
+// key that the home has hidden as expired must not come back, so log time follows, too.
+absl::StatusOr<bool> StoreOutcome(const wire::Outcome& outcome, const Loan& loan, GroupState& state,
+                                  storage::Overlay& writer) {
+  storage::SystemRecord& system = state.system;
+  auto allowed = [&](const wire::Change& change) {
+    return IsSound(change) &&
+           (loan.slots[exec::SlotOfRecord(change.key)] || IsChangeOfKeys(change, loan.keys)) &&
+           (system.apply_level >= kClockLevel || !NeedsClockLevel(change));
+  };
+  const auto changes = wire::DecodeChanges(outcome.changes);
+  const auto totals = TotalsAfter(outcome, loan, state.slots);
+  if (!changes.ok() || !std::ranges::all_of(*changes, allowed) || !totals) return false;
+  for (const wire::Change& change : *changes) {
+    KDB_RETURN_IF_ERROR(StoreChange(change, loan, writer));
+    if (change.kind == wire::Change::Kind::kDelete || KDB_MUTANT(return_keeps_bounds)) continue;
+    LowerBounds(change.key, state.expiries);
+  }
+  for (const wire::SlotTotals& each : *totals) SetTotals(each, state.slots);
+  system.rev = std::max(system.rev, KDB_MUTANT(return_keeps_rev) ? 0 : outcome.rev);
+  system.log_time_ms = std::max(system.log_time_ms, outcome.log_time_ms);
+  return true;
+}
+
+}  // namespace kdb::kv
