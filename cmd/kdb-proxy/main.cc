@@ -81,6 +81,10 @@ void AddSettings(config::Settings& s, Flags* f) {
   s.Add("strict-order", &f->proxy.strict_order,
         "Run all pipelined commands of a connection in order, even on different slots. Each change "
         "of shard group then costs a round trip");
+  s.Add("ordered-deletes", &f->proxy.ordered_deletes,
+        "Make a pipelined delete wait for its connection's earlier writes in other shard groups; "
+        "false: faster, but the release of a lock can pass the write before it");
+  s.AcceptVariable("ordered-deletes");
   s.Add("atomic-multi-key", &f->proxy.atomic_multi_key,
         "Keep MSET, DEL, UNLINK, MGET and EXISTS atomic across shard groups; false: faster, but "
         "atomic only within each group");

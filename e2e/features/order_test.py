@@ -235,6 +235,39 @@ def default_order(cluster, one, other):
         write_past_stopped_group(cluster, one, other, [["SET", B, 1], *push], overtakes=False)
 
 
+def delete_past_stopped_group(cluster, writer, reader, deletes, overtakes):
+    """The writer sets B, whose group is stopped, and then deletes A."""
+    reader.run("SET", A, "locked")
+    with stopped(cluster, 2):
+        send(writer, [["SET", B, 1], *deletes])
+        if overtakes:
+            wait_for(f"the effect of {deletes}", lambda: reader.run("EXISTS", A) == b":0", 5)
+        else:
+            time.sleep(OVERTAKING_S)
+            expect(f"the key of {deletes}", reader.run("EXISTS", A), b":1")
+    expect("errors", [reply for reply in writer.raw_replies(1 + len(deletes)) if reply.startswith(b"-")], [])
+    expect("both keys", reader.pipeline([["EXISTS", A], ["EXISTS", B]]), [b":0", b":1"])
+
+
+def ordered_deletes(cluster, one, other):
+    for deletes in ([["DEL", A]], [["MULTI"], ["GETDEL", A], ["EXEC"]], [["EVAL", "return redis.call('del', KEYS[1])", 1, A]]):
+        delete_past_stopped_group(cluster, one, other, deletes, overtakes=False)
+    with client_of_new_proxy(cluster, "--ordered-deletes=false") as client:
+        delete_past_stopped_group(cluster, client, other, [["DEL", A]], overtakes=True)
+
+
+def bulk_deletes(cluster, one, other):
+    def rounds():
+        return cluster.proxies[0].metric("kdb_proxy_rounds_ops_total") or 0
+
+    keys = [f"bulk:{n}" for n in range(1000)]
+    one.pipeline([["SET", key, 1] for key in keys])
+    before = rounds()
+    expect("the replies", one.pipeline([args for key in keys for args in (["DEL", key], ["HSET", key, "f", key])]), [b":1"] * 2000)
+    expect("the hashes", other.pipeline([["HGET", key, "f"] for key in keys]), [key.encode() for key in keys])
+    expect("whether they shared transactions", rounds() > before, cluster.test.args.groups > 1)
+
+
 def held_messages(cluster, one, other):
     other.pipeline([["SUBSCRIBE", channel] for channel in KEYS])
     with stopped(cluster, 2):
@@ -267,8 +300,8 @@ def order(test):
         for proxy in range(2):
             with cluster.client(proxy) as client:
                 await_rounds(client)
-        with_stops = (default_order, held_messages, strict_order, cut_commands) if test.args.groups > 1 else ()
-        scenes = (calm_reads, pushes, changing_keys, competing_writes, *with_stops, patterns, values_one_by_one, many_keys, large_values,
+        with_stops = (default_order, ordered_deletes, held_messages, strict_order, cut_commands) if test.args.groups > 1 else ()
+        scenes = (calm_reads, pushes, changing_keys, competing_writes, *with_stops, bulk_deletes, patterns, values_one_by_one, many_keys, large_values,
                   large_copy, long_pipeline, vanishing_clients)
         play_all(test, [lambda scene=scene: play(scene) for scene in scenes if test.args.scene in (None, scene.__name__)])
 

@@ -23,14 +23,26 @@ std::optional<Event> ReadyEvent(const api::Cluster& cluster, const tasks::Outcom
   return Event{TextAt(ready, "/status") != "True" && !passing, reason, TextAt(ready, "/message")};
 }
 
+constexpr char kOrderHint[] =
+    ". With several groups, pipelined commands on different keys can run out of order "
+    "(docs/sharding.md#order-in-a-pipeline)";
+
+bool OneGroupHasAllSlots(const kube::Json& status) {
+  const kube::Json& groups = kube::PartAt(status, "/groups");
+  return std::count_if(groups.begin(), groups.end(), [](const kube::Json& group) {
+           return !TextAt(group, "/slots").empty();
+         }) == 1;
+}
+
 std::optional<Event> ScalingEvent(const api::Cluster& cluster, const tasks::Outcome& outcome,
                                   const kube::Json& status) {
   const std::string reason = TextAt(status, "/scaling/reason");
   if (reason == cluster.scaling || reason == tasks::kMovingSlots) return std::nullopt;
   const std::string count = fmt::format("shards.count is {}", cluster.shard_groups);
   if (!reason.empty()) {
+    const bool first_split = reason == "ScalingOut" && OneGroupHasAllSlots(status);
     return Event{outcome.kind == tasks::Outcome::Kind::kFail, reason,
-                 fmt::format("{}: {}", count, outcome.message)};
+                 fmt::format("{}: {}{}", count, outcome.message, first_split ? kOrderHint : "")};
   }
   if (cluster.scaling == tasks::kMovingSlots) return std::nullopt;
   return Event{false, "Scaled", count + ", and the cluster has that many groups"};

@@ -31,6 +31,24 @@ TEST_F(ScalingTest, NewGroupsJoinAndGetEvenSharesWhileNoPodRestarts) {
   EXPECT_FALSE(Status().contains("scaling"));
 }
 
+TEST_F(ScalingTest, OnlyTheStepFromOneGroupPointsToTheShardingGuide) {
+  const auto pointers = [this] {
+    int count = 0;
+    for (const std::string& name : api_.NamesOf(kube::kEvent)) {
+      const std::string message = Get(kube::kEvent, name)["message"];
+      count += message.find("docs/sharding.md") != std::string::npos;
+    }
+    return count;
+  };
+  Found(1);
+  EXPECT_EQ(pointers(), 0);
+  for (const int groups : {2, 3}) {
+    SetCount(groups);
+    Converge();
+    EXPECT_EQ(pointers(), 1) << groups;
+  }
+}
+
 TEST_F(ScalingTest, TheHighestIdsLeaveAndAllTheirObjectsGo) {
   Found(3);
   SetCount(1);

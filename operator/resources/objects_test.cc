@@ -232,6 +232,14 @@ TEST(PodsTest, SettingsThatThePreviousReleaseLacksGoByEnvironment) {
             (Json{{"name", "KDB_DISABLE_COMMANDS"}, {"value", "KEYS,SORT"}}));
 }
 
+TEST(PodsTest, OrderedDeletesGoByEnvironment) {
+  const Json proxy =
+      ProxyPods(Parse(R"({"image": "i", "config": {"proxy": {"ordered-deletes": false}}})"));
+  EXPECT_EQ(kube::AnnotationOf(proxy, "kdb.eraft.io/settings"), "");
+  EXPECT_EQ(kube::PartAt(proxy, "/spec/containers/0/env").back(),
+            (Json{{"name", "KDB_ORDERED_DELETES"}, {"value", "false"}}));
+}
+
 TEST(PodsTest, SizesGetASpellingOfThePreviousRelease) {
   const std::map<std::string, std::string> sizes{{"128MB", "134217728"},      {"5m", "5000000"},
                                                  {"1.5 gb", "1610612736"},    {".5Gi", "536870912"},

@@ -10,7 +10,9 @@ namespace {
 
 // The settings that are newer than release 0.8.0.
 constexpr std::pair<const char*, const char*> kSettingVariables[] = {
-    {"disable-commands", "KDB_DISABLE_COMMANDS"}, {"finalize-after", "KDB_FINALIZE_AFTER"}};
+    {"disable-commands", "KDB_DISABLE_COMMANDS"},
+    {"finalize-after", "KDB_FINALIZE_AFTER"},
+    {"ordered-deletes", "KDB_ORDERED_DELETES"}};
 
 // The sizes of release 0.8.0. Only the name tells a size from a duration such as 5m.
 constexpr const char* kSizeSettings[] = {

@@ -136,6 +136,7 @@ void ProxyServer::CreateThreads() {
   options.router.strict_order = options_.strict_order;
   options.router.atomic_multi_key = options_.atomic_multi_key;
   options.router.max_key_bytes = options_.max_key_bytes;
+  options.router.ordered_deletes = options_.ordered_deletes;
   options.connection.request.max_bulk_bytes = options_.max_bulk_bytes;
   options.connection.request.max_request_bytes = options_.max_request_bytes;
   options.connection.max_output_bytes = options_.max_output_bytes;

@@ -50,9 +50,10 @@ struct ProxyOptions {
   uint64_t max_bulk_bytes = 16 << 20;
   uint64_t max_request_bytes = 32 << 20;
   uint64_t max_key_bytes = 1 << 20;  // of a key that a command may create
-  bool strict_order = false;         // these two are as in routing::RouterOptions
+  bool strict_order = false;         // these three are as in routing::RouterOptions
   bool atomic_multi_key = true;
   uint64_t max_input_total_bytes = 1 << 30;   // requests of all clients; beyond, they wait
+  bool ordered_deletes = true;
   uint64_t max_output_bytes = 256 << 20;      // unread replies of one client
   uint64_t max_output_total_bytes = 1 << 30;  // of all; beyond, who has most of them is cut off
   uint64_t max_queued_bytes = 64 << 20;       // commands without a reply, per I/O thread

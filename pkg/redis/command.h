@@ -78,6 +78,9 @@ enum Trait : uint64_t {
   // It reads a slot of database 0, whichever database is selected.
   kReadsClusterSlot = 1ull << 32,
   kTracksKeys = 1ull << 33,  // with the option BCAST, it reveals key names of all databases
+  // It removes the keys or elements that it names, as a client does to release a lock or to
+  // acknowledge a job. Pops, trims and changes of expiry lack this trait.
+  kDeletes = 1ull << 34,
 };
 
 // ACL categories, in the order in which Redis lists them.

@@ -126,6 +126,15 @@ TEST(KeyPositions, FollowTheRow) {
   EXPECT_THAT(Keys({"client", "id"}), IsEmpty());
 }
 
+TEST(CommandTable, OnlyCommandsThatRemoveWhatTheyNameAreDeletes) {
+  std::vector<std::string_view> names;
+  for (const Command* command : AllCommands()) {
+    if (command->is(kDeletes)) names.push_back(command->name);
+  }
+  EXPECT_THAT(names, ElementsAre("del", "delex", "delifeq", "getdel", "hdel", "hgetdel", "lrem",
+                                 "srem", "unlink", "xack", "xackdel", "xdel", "xdelex", "zrem"));
+}
+
 TEST(Words, SplitsAtSingleSpaces) {
   EXPECT_THAT(Words(""), IsEmpty());
   EXPECT_THAT(Words("a"), ElementsAre("a"));

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "pkg/base/mutant.h"
+#include "pkg/routing/order/delete_bursts.h"
 #include "pkg/routing/parts/cut.h"
 #include "pkg/routing/scripts/bursts.h"
 #include "pkg/routing/scripts/op_scripts.h"
@@ -111,6 +112,8 @@ void Router::Route(OpPtr op) {
 
 void Router::RouteAcross(OpPtr op) {
   op->refused_by = 0;
+  // Its burst has failed, and one of its slots has moved. It must not be cut for that.
+  if (std::exchange(op->joined_deletes, false)) op->crossing = Crossing::kAsNeeded;
   const bool atomic = cross_group_ != nullptr && options_.atomic_multi_key &&
                       op->crossing == Crossing::kAsNeeded && MayBeAtomic(*op) &&
                       !(op->writes() && KDB_MUTANT(mset_is_cut));
@@ -140,10 +143,11 @@ void Router::Dispatch(OpPtr op, uint64_t gid) {
   Way way = WayOf(*op, gid, session);
   // A cluster's only group neither lends nor moves slots.
   way.chains = session.apply_level() >= kOrderLevel || !routes_.several_groups();
-  if (TakesTurns(*op) && cross_group_ != nullptr && routes_.several_groups()) {
+  if (cross_group_ != nullptr && routes_.several_groups() &&
+      (TakesTurns(*op) || MayLeadDeletes(*op))) {
     // By the next flush, the rest of its pipeline has arrived.
     if (op->place == Place::kNew) return places_.Keep(std::move(op), Place::kBehind);
-    if (op->order->WouldAdmit(*op, way) && PrefersRound(*op, gid)) return Borrow(std::move(op));
+    if (PrefersRound(*op, way) || BeginsDeleteBurst(*op)) return Borrow(std::move(op));
   }
   if (MayBeTried(*op, session)) {
     const Way as_read{Place::kReading, gid, session.forming_read_batch(*op)};
@@ -160,16 +164,24 @@ void Router::Dispatch(OpPtr op, uint64_t gid) {
 }
 
 // Only an op that begins a turn looks for a burst, so a long pipeline is not walked for each op.
-bool Router::PrefersRound(ShardOp& op, uint64_t gid) {
+bool Router::PrefersRound(ShardOp& op, const Way& way) {
+  if (!TakesTurns(op) || !op.order->WouldAdmit(op, way)) return false;
   if (op.crossing != Crossing::kAsNeeded || op.reach == Reach::kOneGroup) return false;
   if (op.script_id != 0 && hints_.Borrows(ScriptUseOf(op))) {
     op.crossing = Crossing::kStrays;
     return true;
   }
   const bool begins_turn = op.place == Place::kBehind &&
-                           op.order->In(Place::kLogged, gid) == nullptr &&
-                           op.order->In(Place::kReading, gid) == nullptr;
+                           op.order->In(Place::kLogged, way.gid) == nullptr &&
+                           op.order->In(Place::kReading, way.gid) == nullptr;
   return begins_turn && MarkBurst(op, routes_, groups_, hints_);
+}
+
+// Only a delete whose earlier writes have ended, or are in rounds, looks for a burst.
+bool Router::BeginsDeleteBurst(ShardOp& op) {
+  return op.place == Place::kBehind && MayLeadDeletes(op) &&
+         op.order->WouldAdmit(op, {.place = Place::kRound}) &&
+         MarkDeleteBurst(op, routes_, groups_);
 }
 
 void Router::Borrow(OpPtr op) {
@@ -188,7 +200,7 @@ void Router::Borrow(OpPtr op) {
   taken.setback = Setback::kNone;
   taken.timeout_reason = Awaited::kRounds;
   taken.cursor.clear();
-  slots_.tally().CountRound(taken);
+  if (!taken.joined_deletes) slots_.tally().CountRound(taken);
   places_.Keep(std::move(op), Place::kRound);
   cross_group_->Take(taken);
 }

@@ -24,6 +24,7 @@ struct RouterOptions {
   TryPauses try_pauses = {};
   bool strict_order = false;     // every op meets all earlier ops of its client
   bool atomic_multi_key = true;  // false: MSET, MGET and their like are cut by group
+  bool ordered_deletes = true;   // a delete meets all earlier writes of its client
   // Gets an op that may wake a client, when it is first queued for a group's log. A write that it
   // submits to that group comes directly after the op. Ops that were parked are left out.
   std::function<void(const ShardOp&)> on_push = nullptr;

@@ -69,6 +69,7 @@ void Router::Start(OpPtr op, std::string reply) {
                        (cross_group_ == nullptr || op->reach == Reach::kOneGroup);
     CompleteFootprint(*op, fails ? nullptr : options_.script_texts);
     op->any_slot |= options_.strict_order && !KDB_MUTANT(strict_order_overlaps);
+    op->deletes &= options_.ordered_deletes;
     op->script_id = ScriptIdOf(*op);
     // A group stores no script outside the log, so a read always brings its own.
     if (!op->script_texts.empty() && !op->writes()) AddScriptTexts(*op);

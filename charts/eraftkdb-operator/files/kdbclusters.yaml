@@ -539,7 +539,7 @@ spec:
                             only these settings of kdb-meta can be set: balance-after, balance-rest, finalize-after, fsync-stall,
                             hash-check, log-format, log-level, max-connections, preface-timeout, segment-size, tick
                     proxy:
-                      description: Settings of kdb-proxy. Proxies of release 0.8.0 ignore `disable-commands`.
+                      description: Settings of kdb-proxy. Proxies of release 0.8.0 ignore `disable-commands` and `ordered-deletes`.
                       type: object
                       default: {}
                       maxProperties: 64
@@ -549,12 +549,12 @@ spec:
                             self.all(name, name in ['atomic-multi-key',
                             'cluster-announce', 'deadline', 'disable-commands', 'drain', 'io-threads', 'log-format', 'log-level',
                             'max-bulk', 'max-clients', 'max-input-total', 'max-key', 'max-output', 'max-output-total', 'max-queued',
-                            'max-request', 'redis-mode', 'strict-order'])
+                            'max-request', 'ordered-deletes', 'redis-mode', 'strict-order'])
                           message: >-
                             only these settings of kdb-proxy can be set: atomic-multi-key,
                             cluster-announce, deadline, disable-commands, drain, io-threads, log-format,
                             log-level, max-bulk, max-clients, max-input-total, max-key, max-output, max-output-total, max-queued,
-                            max-request, redis-mode, strict-order
+                            max-request, ordered-deletes, redis-mode, strict-order
                 podTemplate:
                   description: >-
                     Additions to every pod of the cluster. Anyone who can set this field can run any pod in the namespace, with

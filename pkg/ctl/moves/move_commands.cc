@@ -17,6 +17,11 @@
 namespace kdb::ctl {
 namespace {
 
+// No count shows whether an application depends on that order.
+constexpr char kOrderNote[] =
+    "With several groups, pipelined commands on different keys can run out of order.\n"
+    "See docs/sharding.md#order-in-a-pipeline\n";
+
 constexpr std::chrono::milliseconds kPollMoves{200};
 constexpr std::chrono::milliseconds kPollTimeout{2000};  // Ctrl-C may take this long
 constexpr std::chrono::minutes kMetaSilence{2};
@@ -228,7 +233,7 @@ absl::Status MoveCommands::PrintDryRun(RebalancePlan plan) {
                        ExplainOldMeta(meta_.ListCrossSlot(options_.timeout)));
   if (!json()) {
     terminal_.Print(PlanText(plan) + PlanWeightsText(plan.weighed) + CrossSlotText(counts) +
-                    "Dry run: nothing was changed.\n");
+                    (plan.first_split ? kOrderNote : "") + "Dry run: nothing was changed.\n");
     return absl::OkStatus();
   }
   nlohmann::json result = PlanJson(plan);
@@ -244,7 +249,8 @@ void MoveCommands::WarnOfSplit() {
       "groups, and a few fail.\n" +
       (counts.ok() ? CrossSlotText(*counts)
                    : fmt::format("The counts of such commands are not available: {}\n",
-                                 std::string(counts.status().message()))));
+                                 std::string(counts.status().message()))) +
+      kOrderNote);
 }
 
 absl::Status MoveCommands::CheckNotInterrupted() {

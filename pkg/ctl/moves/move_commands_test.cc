@@ -194,6 +194,18 @@ TEST_F(MoveCommandsTest, ADryRunChangesNothing) {
   EXPECT_THAT(meta_.changes(), ElementsAre());
 }
 
+TEST_F(MoveCommandsTest, OnlyTheStepFromOneGroupPointsToTheShardingGuide) {
+  for (const bool dry_run : {true, false}) {
+    for (const bool one_owner : {true, false}) {
+      terminal_.out = terminal_.err = "";
+      meta_.Script({one_owner ? TwoGroups(1024) : TwoGroups(600)});
+      EXPECT_EQ(Commands({.no_wait = true, .dry_run = dry_run}).Rebalance({}), absl::OkStatus());
+      const std::string& text = dry_run ? terminal_.out : terminal_.err;
+      EXPECT_EQ(text.find("docs/sharding.md") != std::string::npos, one_owner) << text;
+    }
+  }
+}
+
 TEST_F(MoveCommandsTest, AWaitOutlastsAFailOverAndOldCatalogs) {
   metapb::ListMovesReply due = TwoGroups(1024, 11, {1, 2});
   due.mutable_catalog()->set_plan_due(true);

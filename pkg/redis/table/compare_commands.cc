@@ -8,6 +8,7 @@ namespace {
 constexpr Command kCompareCommands[] = {
     kStrings.Write("delex", -2, Key(1, kRW | kDelete | kVariableFlags))
         .Level(kTransactionLevel)
+        .Is(kDeletes)
         .NewerForm(kHoldLevel, IsNewerDelEx)
         .Fast()
         .Doc("8.4.0", "key [IFEQ value | IFNE value | IFDEQ digest | IFDNE digest]",
@@ -16,7 +17,7 @@ constexpr Command kCompareCommands[] = {
     kStrings.Write("delifeq", 3, Key(1, kRM | kDelete))
         .Level(kHoldLevel)
         .Fast()
-        .Is(kChangesUnlessZero)
+        .Is(kChangesUnlessZero | kDeletes)
         .Doc("9.0.0", "key value", "Deletes a key if its string is the given one",
              "O(N) with N the length of the string"),
     kStrings.Read("digest", 2, Key(1, kRO | kAccess))

@@ -8,7 +8,7 @@ constexpr Command kGenericCommands[] = {
         .Level(kFirstLevel)
         .Routed(Route::kSplitKeys, Merge::kSum)
         .Tips("request_policy:multi_shard response_policy:agg_sum")
-        .Is(kChangesUnlessZero)
+        .Is(kChangesUnlessZero | kDeletes)
         .Replayed(Replay::kByKey)
         .Doc("1.0.0", "key [key ...]", "Deletes keys; atomic per shard group",
              "O(N) with N the number of keys"),
@@ -113,7 +113,7 @@ constexpr Command kGenericCommands[] = {
         .Fast()
         .Routed(Route::kSplitKeys, Merge::kSum)
         .Tips("request_policy:multi_shard response_policy:agg_sum")
-        .Is(kChangesUnlessZero)
+        .Is(kChangesUnlessZero | kDeletes)
         .Replayed(Replay::kByKey)
         .Doc("4.0.0", "key [key ...]", "Deletes keys; the same as DEL",
              "O(N) with N the number of keys"),

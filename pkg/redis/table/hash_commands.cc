@@ -8,7 +8,7 @@ constexpr Command kHashCommands[] = {
     kHashes.Write("hdel", -3, Key(1, kRW | kDelete))
         .Level(kCollectionLevel)
         .Fast()
-        .Is(kQuick | kChangesUnlessZero)
+        .Is(kQuick | kChangesUnlessZero | kDeletes)
         .ElementArguments(1)
         .Doc("2.0.0", "key field [field ...]", "Removes fields", "O(M log N) for M arguments"),
     kHashes.Read("hexists", 3, Key(1, kRO))
@@ -27,7 +27,7 @@ constexpr Command kHashCommands[] = {
     kHashes.Write("hgetdel", -5, Key(1, kRW | kAccess | kDelete))
         .Level(kHoldLevel)
         .Fast()
-        .Is(kQuick)
+        .Is(kQuick | kDeletes)
         .Advice("ask for fewer fields at once")
         .Doc("8.0.0", "key FIELDS numfields field [field ...]",
              "Returns the values of fields and removes them", "O(M log N) for M arguments"),

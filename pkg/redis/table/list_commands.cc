@@ -100,6 +100,7 @@ constexpr Command kListCommands[] = {
              "O(log N + M) for M elements returned"),
     kLists.Write("lrem", 4, Key(1, kRW | kDelete))
         .Level(kCollectionLevel)
+        .Is(kDeletes)
         .Advice("repeat it with a small count that is not 0")
         .Doc("1.0.0", "key count element", "Removes occurrences of an element", "O(N)"),
     kLists.Write("lset", 4, Key(1, kRW | kUpdate))

@@ -83,7 +83,7 @@ constexpr Command kSetCommands[] = {
     kSets.Write("srem", -3, Key(1, kRW | kDelete))
         .Level(kCollectionLevel)
         .Fast()
-        .Is(kQuick | kChangesUnlessZero)
+        .Is(kQuick | kChangesUnlessZero | kDeletes)
         .ElementArguments(1)
         .Doc("1.0.0", "key member [member ...]", "Removes members", "O(M log N) for M arguments"),
     kSets.Read("sscan", -3, Key(1, kRO | kAccess))

@@ -153,7 +153,7 @@ constexpr Command kSortedSetCommands[] = {
     kSortedSets.Write("zrem", -3, Key(1, kRW | kDelete))
         .Level(kCollectionLevel)
         .Fast()
-        .Is(kQuick | kChangesUnlessZero)
+        .Is(kQuick | kChangesUnlessZero | kDeletes)
         .ElementArguments(1)
         .Doc("1.2.0", "key member [member ...]", "Removes members", "O(M log N) for M arguments"),
     kSortedSets.Write("zremrangebylex", 4, Key(1, kRW | kDelete))

@@ -68,12 +68,13 @@ constexpr Command kStreamCommands[] = {
     kStreams.Write("xack", -4, Key(1, kRW | kUpdate))
         .Level(kStreamLevel)
         .Fast()
-        .Is(kQuick)
+        .Is(kQuick | kDeletes)
         .Doc("5.0.0", "key group id [id ...]", "Acknowledges entries, which then are not pending",
              "O(M log N) for M arguments"),
     kStreams.Write("xackdel", -6, Key(1, kRW | kUpdate | kDelete))
         .Level(kHoldLevel)
         .Fast()
+        .Is(kDeletes)
         .Doc("8.2.0", "key group [KEEPREF | DELREF | ACKED] IDS numids id [id ...]",
              "Acknowledges entries and removes them", kPerIdAndGroup),
     kStreams.Write("xadd", -5, Key(1, kRW | kUpdate))
@@ -110,11 +111,12 @@ constexpr Command kStreamCommands[] = {
     kStreams.Write("xdel", -3, Key(1, kRW | kDelete))
         .Level(kStreamLevel)
         .Fast()
-        .Is(kQuick)
+        .Is(kQuick | kDeletes)
         .Doc("5.0.0", "key id [id ...]", "Removes entries", "O(M log N) for M arguments"),
     kStreams.Write("xdelex", -5, Key(1, kRW | kDelete))
         .Level(kHoldLevel)
         .Fast()
+        .Is(kDeletes)
         .Doc("8.2.0", "key [KEEPREF | DELREF | ACKED] IDS numids id [id ...]",
              "Removes entries, with regard to consumer groups", kPerIdAndGroup),
     kStreams.Other("xgroup", -2)

@@ -35,6 +35,7 @@ constexpr Command kStringCommands[] = {
     kStrings.Write("getdel", 2, Key(1, kRW | kAccess | kDelete))
         .Level(kFirstLevel)
         .Fast()
+        .Is(kDeletes)
         .Misses(Miss::kNull)
         .Doc("6.2.0", "key", "Returns a string and deletes its key"),
     kStrings.Write("getex", -2, Key(1, kRW | kAccess | kUpdate))

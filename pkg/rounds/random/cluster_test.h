@@ -33,6 +33,7 @@ class Cluster {
   // It gets the first catalog at once.
   void Subscribe(Subscriber subscriber);
   Group& group(uint64_t gid) { return groups_.at(gid - 1); }
+  std::deque<Group>& groups() { return groups_; }
   Group& AnyGroup() { return groups_[loop_.random().Uniform(groups_.size())]; }
 
   // Moves the slot to a random group, or gives up after the freeze.

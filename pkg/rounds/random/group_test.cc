@@ -4,6 +4,8 @@
 
 #include <utility>
 
+#include "pkg/base/status.h"
+#include "pkg/exec/keyspace/slot_audit.h"
 #include "pkg/testing/engine/forwarding_engine.h"
 
 namespace kdb::rounds::random_test {
@@ -93,6 +95,22 @@ std::string Group::Run(const wire::CommandArgs& args) {
   own_batch_.ack_below = ++own_batch_.seq;
   const std::string reply = Apply(kv::EntryKind::kBatch, batch.Finish(own_batch_));
   return std::string(wire::DecodeBatchReply(reply).value().results.at(0).reply);
+}
+
+void Group::Expire() { Apply(kv::EntryKind::kExpireKeys, kv::EncodeExpireKeys({})); }
+
+absl::Status Group::Audit() const {
+  KDB_ASSIGN_OR_RETURN(const kv::Slots slots, kv::Slots::Load(*engine_));
+  for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
+    if (!slots.record(slot).held()) continue;
+    exec::SlotAudit audit;
+    const kv::KeyRange range = kv::RecordsOfSlot(slot);
+    const auto it = engine_->NewScan(range.lower, range.upper);
+    for (it->SeekToFirst(); it->Valid(); it->Next()) audit.Add(it->key(), it->value());
+    KDB_RETURN_IF_ERROR(it->status());
+    KDB_RETURN_IF_ERROR(audit.Check(slot, slots.Keys(slot), slots.Expires(slot)));
+  }
+  return absl::OkStatus();
 }
 
 std::vector<std::string> Group::Members() const {

@@ -29,6 +29,11 @@ class Group {
   // Runs a command in a session that stands for all servers, and returns its reply.
   std::string Run(const wire::CommandArgs& args);
 
+  // Logs an expiry step, which also collects garbage.
+  void Expire();
+  // Checks the records of each slot that it holds against each other, and against the counts.
+  absl::Status Audit() const;
+
   std::vector<std::string> Members() const;
   // Nobody leads until Elect.
   void Depose();

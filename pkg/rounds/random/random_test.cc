@@ -23,6 +23,7 @@ namespace {
 
 constexpr size_t kProxies = 2;
 constexpr size_t kClients = 6;
+constexpr size_t kHaulers = 6;
 constexpr size_t kCallsPerRun = 1200;
 constexpr size_t kFullPipeline = 12;
 constexpr uint64_t kDefaultSeeds = 20;
@@ -34,6 +35,7 @@ struct Tally {
   size_t done = 0;
   int conflicts = 0;
   int tries = 0;
+  int large_values = 0;  // that were read whole
   int moved = 0;
   int retired = 0;
   std::vector<Clock::Duration> pauses;  // before a reply, since its connection's last event
@@ -46,7 +48,8 @@ class RandomRun {
         tally_(tally),
         loop_(setup.seed),
         history_(order::Keys(setup.sizes),
-                 {setup.router.strict_order, setup.router.atomic_multi_key},
+                 {setup.router.strict_order, setup.router.atomic_multi_key,
+                  setup.router.ordered_deletes},
                  [this](std::string_view error) { return IsExcused(error); }),
         workload_(history_, setup.workload, NewRandom()),
         cluster_(loop_, clock_, setup.cluster,
@@ -60,7 +63,9 @@ class RandomRun {
     if (setup_.trouble.outages) cluster_.KeepSettling();
     for (size_t client = 0; client < kClients; ++client) KeepSending(client);
     KeepDisturbing();
+    if (setup_.trouble.large_values) StartHaulers();
     if (AwaitReplies() && HealAndReadAll()) order::Judge(history_);
+    AuditGroups();
     Count();
     return history_.violations();
   }
@@ -125,6 +130,33 @@ class RandomRun {
     });
   }
 
+  void StartHaulers() {
+    for (size_t i = 0; i < kHaulers; ++i) {
+      Proxy& proxy = proxies_[i % kProxies];
+      const Hauler::Parts parts{proxy.router, *proxy.executor, history_,
+                                [this](std::string_view error) { return IsExcused(error); },
+                                [this] { return AllSent(); }};
+      haulers_.emplace_back(parts, i, NewRandom()).KeepSending();
+    }
+    KeepExpiring();
+  }
+
+  void KeepExpiring() {
+    if (AllSent()) return;
+    cluster_.AnyGroup().Expire();
+    loop_.After(UpToMs(10), [this] { KeepExpiring(); });
+  }
+
+  // A wrong garbage record may show only once it is collected.
+  void AuditGroups() {
+    for (Group& group : cluster_.groups()) {
+      absl::Status audited = group.Audit();
+      group.Expire();
+      audited.Update(group.Audit());
+      if (!audited.ok()) history_.Blame(order::Rule::kOnce, audited.ToString());
+    }
+  }
+
   void OnEvent(size_t number) {
     const order::Call& call = history_.calls()[number];
     const Clock::Duration last = std::exchange(last_events_[call.connection], loop_.Now());
@@ -182,6 +214,7 @@ class RandomRun {
       tally_.tries +=
           static_cast<int>(routing::RouterMetrics(proxy.metrics).tries_answered.Value());
     }
+    for (const Hauler& hauler : haulers_) tally_.large_values += hauler.whole_values();
     tally_.moved += cluster_.moved();
     tally_.retired += cluster_.retired();
   }
@@ -196,6 +229,7 @@ class RandomRun {
   size_t entries_ = 0;  // of all groups
   Cluster cluster_;
   std::deque<Proxy> proxies_;
+  std::deque<Hauler> haulers_;
   // The first client of each proxy never vanishes.
   std::array<std::unique_ptr<order::Connection>, kClients> connections_;
   std::map<size_t, Clock::Duration> last_events_;  // by connection
@@ -210,13 +244,15 @@ void CheckTally(Tally& tally, Trouble trouble) {
   EXPECT_GT(tally.conflicts, 0);
   EXPECT_GT(tally.tries, 0);
   EXPECT_EQ(tally.retired > 0, trouble.moves);
-  EXPECT_TRUE(trouble.outages || p99 <= 0.050) << p99;
+  EXPECT_TRUE(trouble.outages || trouble.large_values || p99 <= 0.050) << p99;
 }
 
 // Shows the first violation of each rule, and lists the seeds of the others.
 void RunSeeds(Trouble trouble) {
   Tally tally;
-  const uint64_t usual_seeds = kDefaultSeeds / (trouble.groups == 1 ? 4 : 1);
+  const uint64_t usual_seeds = kDefaultSeeds / (trouble.groups == 1    ? 4
+                                                : trouble.large_values ? 2
+                                                                       : 1);
   const testing::Seeds seeds = testing::SeedsToRun(usual_seeds);
   const uint64_t first = testing::FromEnvironment("KDB_FIRST_SEED", seeds.first);
   for (uint64_t seed = first; seed < first + seeds.count(); ++seed) {
@@ -234,6 +270,7 @@ void RunSeeds(Trouble trouble) {
   }
   if (seeds.count() < usual_seeds) return;
   EXPECT_GT(tally.done, tally.calls / 3);
+  EXPECT_EQ(tally.large_values > 0, trouble.large_values);
   if (seeds.count() >= kDefaultSeeds) CheckTally(tally, trouble);
 }
 
@@ -243,6 +280,10 @@ TEST(RandomPipelines, ThreeGroups) { RunSeeds({}); }
 TEST(RandomPipelines, Outages) { RunSeeds({.outages = true}); }
 TEST(RandomPipelines, Moves) { RunSeeds({.moves = true}); }
 TEST(RandomPipelines, MovesAndOutages) { RunSeeds({.outages = true, .moves = true}); }
+TEST(RandomPipelines, LargeValues) { RunSeeds({.large_values = true}); }
+TEST(RandomPipelines, LargeValuesWithMovesAndOutages) {
+  RunSeeds({.outages = true, .moves = true, .large_values = true});
+}
 
 }  // namespace
 }  // namespace kdb::rounds::random_test

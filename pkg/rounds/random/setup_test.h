@@ -9,6 +9,7 @@
 
 #include "pkg/base/apply_levels.h"
 #include "pkg/rounds/random/cluster_test.h"
+#include "pkg/rounds/random/hauler_test.h"
 #include "pkg/rounds/random/link_test.h"
 #include "pkg/routing/router.h"
 #include "pkg/shard/feature_versions.h"
@@ -20,6 +21,7 @@ struct Trouble {
   size_t groups = 3;
   bool outages = false;  // broken links, busy groups, elections and expired sessions
   bool moves = false;
+  bool large_values = false;  // of haulers, with tiny pages and chunks
 };
 
 struct RunSetup {
@@ -28,6 +30,7 @@ struct RunSetup {
     DrawCluster(random);
     router.strict_order = random.OneIn(4);
     router.atomic_multi_key = !random.OneIn(8);
+    router.ordered_deletes = seed % 10 != 0;
     router.try_pauses = {.first = 1, .longest = 2};  // a run has few calls of a script
     if (random.OneIn(3)) sizes.wide_entry = 600;
     if (random.OneIn(20)) sizes.shared_family = 1000;
@@ -60,13 +63,15 @@ struct RunSetup {
   void DrawCluster(Random& random) {
     const uint64_t age = random.Uniform(8);
     constexpr uint32_t kOld = shard::kBeforeFinalization.groups, kNew = kv::kApplyLevel;
-    constexpr uint32_t kLevels[] = {kPriceLevel, kOld, kOld, kOld, kOld, kNew, kNew, kNew};
+    constexpr uint32_t kLevels[] = {kPriceLevel, kOld, kOld, kNew, kOld, kNew, kNew, kNew};
     cluster.levels.assign(trouble.groups, kLevels[age]);
     if (age == 1) cluster.levels[random.Uniform(trouble.groups)] = kPriceLevel;
     // One group is the first to rise after a finalization, or the last.
     if (age == 4) cluster.levels[seed % trouble.groups] = kNew;
     if (age == 5) cluster.levels[seed % trouble.groups] = kOld;
     workload.walks = age > 1;
+    if (trouble.large_values) cluster.rules.limits = Hauler::kLimits;
+    if (trouble.large_values && seed % 4 != 0) cluster.levels.assign(trouble.groups, kNew);
     const bool grows = trouble.moves && random.OneIn(2);
     cluster.owners = grows ? 1 + random.Uniform(trouble.groups - 1) : trouble.groups;
     cluster.late_catalogs = random.OneIn(2);

@@ -20,6 +20,7 @@ bool PushesMayPass(const redis::Command& command) {
 
 void AddCommand(const redis::Command& command, uint8_t database, Footprint& footprint) {
   footprint.announces |= command.is(redis::kPushes) || command.is(redis::kNamesChannels);
+  footprint.deletes |= command.is(redis::kDeletes);
   // Each part of SCRIPT FLUSH empties its whole group, whichever slots it names.
   footprint.any_slot |= command.is(redis::kFlushesScripts);
   footprint.any_slot |=
@@ -29,7 +30,8 @@ void AddCommand(const redis::Command& command, uint8_t database, Footprint& foot
 }  // namespace
 
 void CompleteFootprint(ShardOp& op, ScriptTexts* texts) {
-  op.stores = op.writes() && !PushesMayPass(*op.command);
+  op.modifies = op.writes();
+  op.stores = op.modifies && !PushesMayPass(*op.command);
   size_t place = 0;
   bool any_script = false, all_proven = true;
   op.ForEachCommand([&](const redis::Command& command, const OwnedArgs& args, uint8_t database) {
@@ -40,6 +42,7 @@ void CompleteFootprint(ShardOp& op, ScriptTexts* texts) {
       const bool bounded = proof.named_keys || (database != 0 && proof.own_database);
       op.any_slot |= !bounded && !KDB_MUTANT(script_has_named_slots);
       op.announces |= proof.announces && redis::Writes(command);
+      op.deletes |= proof.deletes && redis::Writes(command);
       any_script = true;
       all_proven &= proof.named_keys;
     }
@@ -50,6 +53,7 @@ void CompleteFootprint(ShardOp& op, ScriptTexts* texts) {
   });
   op.any_slot |= op.slots.size() == shard::kSlots;
   op.announces &= !KDB_MUTANT(push_passes_data);
+  op.deletes &= !KDB_MUTANT(delete_passes_write);
   if (any_script && all_proven && !op.any_slot && op.reach == Reach::kAny) {
     op.reach = Reach::kProven;
   }

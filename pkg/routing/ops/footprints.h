@@ -1,4 +1,4 @@
-// Decides what an op may touch beyond the slots that it names, and whether it wakes other clients.
+// Decides what an op may touch beyond the slots that it names, and whether other clients act on it.
 #pragma once
 
 #include "pkg/routing/script_texts.h"

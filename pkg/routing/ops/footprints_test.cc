@@ -16,7 +16,8 @@ std::string FootprintText(const std::vector<std::string_view>& args, uint8_t dat
   op.args.Assign(args);
   CompleteFootprint(op, &texts);
   return std::string(op.any_slot ? "any " : "") + (op.stores ? "stores " : "") +
-         (op.announces ? "announces " : "") + (op.reach == Reach::kProven ? "proven " : "");
+         (op.announces ? "announces " : "") + (op.deletes ? "deletes " : "") +
+         (op.reach == Reach::kProven ? "proven " : "");
 }
 
 TEST(FootprintsTest, APushPassesOnlyPushesTrimsAndExpiries) {
@@ -24,7 +25,8 @@ TEST(FootprintsTest, APushPassesOnlyPushesTrimsAndExpiries) {
   for (const char* name : {"ltrim", "xtrim", "zremrangebyscore", "expire", "get"}) {
     EXPECT_EQ(FootprintText({name}), "") << name;
   }
-  for (const char* name : {"set", "lrem", "del"}) EXPECT_EQ(FootprintText({name}), "stores ");
+  EXPECT_EQ(FootprintText({"set"}), "stores ");
+  for (const char* name : {"lrem", "del"}) EXPECT_EQ(FootprintText({name}), "stores deletes ");
   for (const char* name : {"rename", "lmove", "zunionstore"}) {
     EXPECT_EQ(FootprintText({name}), "stores announces ") << name;
   }
@@ -33,7 +35,13 @@ TEST(FootprintsTest, APushPassesOnlyPushesTrimsAndExpiries) {
 TEST(FootprintsTest, AScriptHasAnySlotUnlessItsTextProvesOtherwise) {
   EXPECT_EQ(FootprintText({"eval", "redis.call('incr', KEYS[1])", "1", "k"}), "stores proven ");
   EXPECT_EQ(FootprintText({"eval", "redis.call('incr', ARGV[1])", "0"}), "any stores ");
-  EXPECT_EQ(FootprintText({"evalsha", "unknown", "0"}), "any stores announces ");
+  EXPECT_EQ(FootprintText({"evalsha", "unknown", "0"}), "any stores announces deletes ");
+}
+
+TEST(FootprintsTest, AScriptDeletesIfItsTextMayAndItCanWrite) {
+  const std::string_view text = "redis.call('del', KEYS[1])";
+  EXPECT_EQ(FootprintText({"eval", text, "1", "k"}), "stores deletes proven ");
+  EXPECT_EQ(FootprintText({"eval_ro", text, "1", "k"}), "proven ");
 }
 
 TEST(FootprintsTest, AnotherDatabaseBoundsWhatCannotLeaveIt) {

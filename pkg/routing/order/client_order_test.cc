@@ -16,10 +16,14 @@ using ::testing::IsEmpty;
 class ClientOrderTest : public ::testing::Test {
  protected:
   static Footprint Reads(shard::Slot slot) { return {.slots = {slot}}; }
-  static Footprint Stores(shard::Slot slot) { return {.slots = {slot}, .stores = true}; }
-  static Footprint Pushes(shard::Slot slot) { return {.slots = {slot}, .announces = true}; }
+  static Footprint Stores(shard::Slot slot) {
+    return {.slots = {slot}, .modifies = true, .stores = true};
+  }
+  static Footprint Pushes(shard::Slot slot) {
+    return {.slots = {slot}, .modifies = true, .announces = true};
+  }
   static Footprint Script(shard::Slot slot) {
-    return {.slots = {slot}, .any_slot = true, .stores = true};
+    return {.slots = {slot}, .any_slot = true, .modifies = true, .stores = true};
   }
   static Way Log(uint64_t gid) { return {.gid = gid}; }
 

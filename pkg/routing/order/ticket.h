@@ -11,13 +11,15 @@ namespace kdb::routing {
 
 using Slots = absl::InlinedVector<shard::Slot, 2>;
 
-// Says what an op may touch. A later op *meets* an earlier one if they may use a common slot, or if
-// it announces and the earlier one stores.
+// Says what an op may touch. A later op *meets* an earlier one if they may use a common slot, if it
+// announces and the earlier one stores, or if it deletes and the earlier one modifies.
 struct Footprint {
   Slots slots;             // that it names, sorted
   bool any_slot = false;   // it may also use others
+  bool modifies = false;   // it may write
   bool stores = false;     // it writes something that a later push may announce
   bool announces = false;  // it may wake another client
+  bool deletes = false;    // it may release a lock, or acknowledge a job
 };
 
 // Where an op is. Its client may have the answer before the op leaves its last place.
@@ -44,7 +46,7 @@ inline bool IsInLog(Place place) { return place >= Place::kRiding; }
 struct Ticket;
 
 // A ticket can be in one list of each kind.
-enum class ListKind : uint8_t { kAll, kStoring, kAnySlot, kWaiting };
+enum class ListKind : uint8_t { kAll, kModifying, kAnySlot, kWaiting };
 
 // Links tickets that others own, in the order of their numbers. A search starts where the last one
 // ended, so a run of neighbours takes constant time each.
@@ -75,6 +77,7 @@ class TicketList {
 // While a ClientOrder has the ticket, only that class changes it.
 struct Ticket : Footprint {
   Place place = Place::kNew;
+  uint32_t nth_step = 0;  // `number` is this far above the command's
   // In the order submitted. Parts share the command's number, but its steps count up from there.
   uint64_t number = 0;
   uint64_t gid = 0;  // 0 unless its place is at a group

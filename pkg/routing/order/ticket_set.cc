@@ -11,7 +11,7 @@ Ticket* LaterOf(Ticket* a, Ticket* b) {
 
 void TicketSet::Insert(Ticket& ticket) {
   all_.Insert(ticket);
-  if (ticket.stores) storing_.Insert(ticket);
+  if (ticket.modifies) WritesLike(ticket).Insert(ticket);
   if (ticket.any_slot) any_slot_.Insert(ticket);
   if (by_slot_ != nullptr) AddToIndex(ticket);
 }
@@ -23,7 +23,7 @@ void TicketSet::AddToIndex(Ticket& ticket) const {
 
 void TicketSet::Remove(Ticket& ticket) {
   all_.Remove(ticket);
-  if (ticket.stores) storing_.Remove(ticket);
+  if (ticket.modifies) WritesLike(ticket).Remove(ticket);
   if (ticket.any_slot) return any_slot_.Remove(ticket);
   if (by_slot_ == nullptr) return;
   for (const shard::Slot slot : ticket.slots) {
@@ -36,7 +36,11 @@ void TicketSet::Remove(Ticket& ticket) {
 Ticket* TicketSet::MetBeyondSlots(const Ticket& ticket) const {
   if (ticket.any_slot) return Before(ticket);
   Ticket* met = any_slot_.Before(ticket.number);
-  return ticket.announces ? LaterOf(met, storing_.Before(ticket.number)) : met;
+  if (!ticket.announces && !ticket.deletes) return met;
+  // The steps of a wide DEL do not wait for its steps at other groups.
+  const uint64_t command = ticket.number - ticket.nth_step;
+  met = LaterOf(met, storing_.Before(command));
+  return ticket.deletes ? LaterOf(met, other_writes_.Before(command)) : met;
 }
 
 Ticket* TicketSet::Met(const Ticket& ticket) const {

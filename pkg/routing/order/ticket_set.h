@@ -27,10 +27,13 @@ class TicketSet {
  private:
   using SlotIndex = std::multimap<std::pair<shard::Slot, uint64_t>, Ticket*>;
 
+  TicketList& WritesLike(const Ticket& ticket) { return ticket.stores ? storing_ : other_writes_; }
   void AddToIndex(Ticket& ticket) const;
 
   TicketList all_{ListKind::kAll};
-  TicketList storing_{ListKind::kStoring};
+  // A ticket that modifies is in one of these two.
+  TicketList storing_{ListKind::kModifying};
+  TicketList other_writes_{ListKind::kModifying};
   TicketList any_slot_{ListKind::kAnySlot};
   // By slot and number. Plain pipelines never search it, so the first search builds it.
   mutable std::unique_ptr<SlotIndex> by_slot_;

@@ -24,7 +24,9 @@ OpPtr NewPartOfCall(const ShardOp& whole, std::vector<uint32_t> keys) {
   part->crossing = whole.crossing == Crossing::kInner ? Crossing::kInner : Crossing::kDirect;
   part->served = whole.served;
   part->any_slot = whole.any_slot;
+  part->modifies = whole.modifies;
   part->stores = whole.stores;
+  part->deletes = whole.deletes;
   part->call = whole.call;
   part->part = whole.call->AddPart(std::move(keys));
   return part;
@@ -62,6 +64,7 @@ std::vector<OpPtr> CutKeys(const ShardOp& op, const SlotRoutes& routes,
       parts.push_back(PartWithKeys(op, keys, outer));
       parts.back()->step = op.step || keys.size() < all.size();
       parts.back()->number += at / most;
+      parts.back()->nth_step += static_cast<uint32_t>(at / most);
     }
   }
   return parts;
@@ -101,6 +104,7 @@ OpPtr NewPart(const ShardOp& whole) {
   part->database = whole.database;
   part->client = whole.client;
   part->number = whole.number;
+  part->nth_step = whole.nth_step;
   return part;
 }
 

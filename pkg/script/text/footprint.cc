@@ -105,8 +105,10 @@ bool HidesCalls(const Tokens& tokens, size_t variable) {
 
 TextFootprint Prove(const Tokens& tokens) {
   const Bindings bindings(tokens);
-  TextFootprint footprint{
-      .named_keys = bindings.KeysStayIntact(), .own_database = true, .announces = false};
+  TextFootprint footprint{.named_keys = bindings.KeysStayIntact(),
+                          .own_database = true,
+                          .announces = false,
+                          .deletes = false};
   for (size_t at = 0; at < tokens.size(); ++at) {
     if (tokens.kind(at) != kName) continue;
     if (HidesCalls(tokens, at)) return {};
@@ -119,6 +121,7 @@ TextFootprint Prove(const Tokens& tokens) {
     footprint.named_keys &= UsesNamedKeys(*command, call);
     footprint.own_database &= StaysInDatabase(*command);
     footprint.announces |= command->is(redis::kPushes) || command->is(redis::kNamesChannels);
+    footprint.deletes |= command->is(redis::kDeletes);
   }
   return footprint;
 }

@@ -11,6 +11,7 @@ struct TextFootprint {
   bool named_keys = false;    // each key that it uses is one of KEYS, in the selected database
   bool own_database = false;  // it cannot reach another database
   bool announces = true;      // it may publish, or call a command with redis::kPushes
+  bool deletes = true;        // it may call a command with redis::kDeletes
 };
 
 // Bounds the memory of a proof. Longer texts get the defaults.

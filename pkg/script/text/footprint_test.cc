@@ -162,6 +162,13 @@ TEST(FootprintOf, SeesAnnouncements) {
   }
 }
 
+TEST(FootprintOf, SeesDeletes) {
+  EXPECT_TRUE(FootprintOf("if ARGV[1] then return redis.call('DEL', KEYS[1]) end").deletes);
+  EXPECT_TRUE(FootprintOf("local call = redis.pcall call('xack', KEYS[1], 'g', 1)").deletes);
+  EXPECT_TRUE(FootprintOf("redis.call(ARGV[1], KEYS[1])").deletes);
+  EXPECT_FALSE(FootprintOf("redis.call('lpop', KEYS[1]) return 'del'").deletes);
+}
+
 TEST(FootprintOf, PromisesNothingIfCallsAreHidden) {
   for (const std::string text : {
            "redis.call(ARGV[1], KEYS[1])",

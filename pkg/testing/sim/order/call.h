@@ -24,18 +24,21 @@ struct Access {
     kAppend,
     kLength,
     kContent,
-    kSet,        // MSET
-    kRemove,     // DEL, UNLINK
-    kValues,     // MGET
-    kCount,      // EXISTS
-    kNames,      // KEYS, or a whole scan, in a script or transaction
-    kPage,       // one SCAN in a transaction
-    kPlainPage,  // a plain SCAN that starts just before the family's first key
-    kAllStrings  // a plain KEYS; it has no object
+    kSet,         // MSET
+    kRemove,      // DEL, UNLINK
+    kValues,      // MGET
+    kCount,       // EXISTS
+    kNames,       // KEYS, or a whole scan, in a script or transaction
+    kPage,        // one SCAN in a transaction
+    kPlainPage,   // a plain SCAN that starts just before the family's first key
+    kAllStrings,  // a plain KEYS; it has no object
+    kRelease      // a delete of a key that never exists; its object is a place
   };
   bool on_log() const { return kind <= kContent; }
-  bool on_family() const { return !on_log() && kind != kAllStrings; }
-  bool writes() const { return kind == kAppend || kind == kSet || kind == kRemove; }
+  bool on_family() const { return !on_log() && kind < kAllStrings; }
+  bool writes() const {
+    return kind == kAppend || kind == kSet || kind == kRemove || kind == kRelease;
+  }
 
   Kind kind;
   size_t object = 0;
@@ -55,6 +58,7 @@ struct Call {
   std::bitset<kPlaces> places = {};  // named or not
   bool is_data = false;              // later pushes must wait for it
   bool pushes = false;
+  bool deletes = false;
   bool multi_key = false;   // a plain MSET, DEL, UNLINK, MGET or EXISTS
   bool walks = false;       // a script or transaction with KEYS or SCAN
   bool plain_read = false;  // its outcome is never unknown

@@ -38,6 +38,7 @@ void Connection::SendPipeline() {
   }
   if (polls && random_.OneIn(2)) return;
   if (random_.OneIn(12)) SendScriptBurst();
+  if (random_.OneIn(8)) SendDeletes();
   if (random_.OneIn(8)) SendWatched();
   for (uint64_t pairs = random_.OneIn(4) ? 1 + random_.Uniform(3) : 0; pairs > 0; --pairs) {
     Send(workload.Data(family_));
@@ -55,6 +56,16 @@ void Connection::SendScriptBurst() {
     place = (place + stride) % kPlaces;
     Send(parts_.workload.UsualScript(place, proven));
     if (random_.OneIn(12)) Send(parts_.workload.Any(family_));
+  }
+}
+
+// A write and its release, or enough deletes for a burst, with other calls in between.
+void Connection::SendDeletes() {
+  Workload& workload = parts_.workload;
+  Send(random_.OneIn(3) ? workload.Push() : workload.Data(family_));
+  for (uint64_t left = random_.OneIn(3) ? 8 + random_.Uniform(8) : 1; left > 0; --left) {
+    Send(workload.Delete(random_.Uniform(kPlaces)));
+    if (random_.OneIn(6)) Send(workload.Any(family_));
   }
 }
 
@@ -172,17 +183,20 @@ void Connection::OnReply(size_t number, const std::string& bytes, const Then& th
     known_scripts_.insert(call.commands[0][1]);
   }
   if (then) Later([then, &call, bytes] { then(call, resp::ReadReply(bytes).value()); });
-  if (call.pushes || (call.is_data && history.promises().strict_order)) {
+  if (call.pushes || call.deletes || (call.is_data && history.promises().strict_order)) {
     Later([this, number] { LookForDataBefore(number); });
   }
 }
 
-// Acts as a consumer that the call has woken. Only unanswered writes can still be missing.
+// Acts as a consumer that the call has woken, or as the next holder of the lock that it has
+// released. Only unanswered writes can still be missing.
 void Connection::LookForDataBefore(size_t number) {
+  const bool follows_pushes = parts_.history.calls()[number].deletes;
   std::set<size_t> logs;
   for (const size_t earlier : undelivered_) {
     const Call& call = parts_.history.calls()[earlier];
-    if (earlier > number || !call.is_data || call.outcome != Outcome::kUnanswered) continue;
+    if (earlier > number || call.outcome != Outcome::kUnanswered) continue;
+    if (!call.is_data && !follows_pushes) continue;
     for (const Access& access : call.accesses) {
       if (access.kind == Access::kAppend) logs.insert(access.object);
     }

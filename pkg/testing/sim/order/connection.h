@@ -41,6 +41,7 @@ class Connection {
   using Then = std::function<void(const Call&, const resp::Reply&)>;
 
   void SendScriptBurst();
+  void SendDeletes();
   void SendWatched();
   void WriteBesideReader();
   void WriteBesideLoan();

@@ -23,13 +23,11 @@ size_t CountName(const resp::Reply& names, std::string_view name) {
 }  // namespace
 
 std::string_view NameOf(Rule rule) {
-  constexpr std::string_view kNames[] = {"rule 0 (once, whole and linearizable)",
-                                         "rule 1 (order on a slot)",
-                                         "rule 2 (a push follows its data)",
-                                         "rule 3 (strict order)",
-                                         "rule 4 (several keys at one moment)",
-                                         "rule 5 (KEYS and SCAN as on one group)",
-                                         "liveness"};
+  constexpr std::string_view kNames[] = {
+      "rule 0 (once, whole and linearizable)",    "rule 1 (order on a slot)",
+      "rule 2 (a push follows its data)",         "rule 3 (strict order)",
+      "rule 4 (several keys at one moment)",      "rule 5 (KEYS and SCAN as on one group)",
+      "rule 6 (a delete follows earlier writes)", "liveness"};
   return kNames[static_cast<size_t>(rule)];
 }
 
@@ -111,6 +109,7 @@ std::optional<size_t> History::Read(size_t number, Access& access, const resp::R
       CheckAllStrings(number, part);
       break;
     case Access::kSet:
+    case Access::kRelease:
       break;
   }
   return std::nullopt;

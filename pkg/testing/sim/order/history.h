@@ -18,13 +18,14 @@
 
 namespace kdb::order {
 
-enum class Rule : uint8_t { kOnce, kSlot, kPush, kStrict, kMultiKey, kWalk, kLiveness };
+enum class Rule : uint8_t { kOnce, kSlot, kPush, kStrict, kMultiKey, kWalk, kDelete, kLiveness };
 std::string_view NameOf(Rule rule);
 
 // The proxies' settings of the same names.
 struct Promises {
   bool strict_order = false;
   bool atomic_multi_key = true;
+  bool ordered_deletes = true;
 };
 
 // Not thread-safe.

@@ -14,6 +14,7 @@ namespace {
 // Both calls are of one connection, and were sent in this order.
 bool MustPrecede(Rule rule, const Call& first, const Call& second) {
   if (rule == Rule::kSlot) return (first.places & second.places).any();
+  if (rule == Rule::kDelete) return (first.is_data || first.pushes) && second.deletes;
   return rule == Rule::kStrict || (first.is_data && second.pushes);
 }
 
@@ -134,7 +135,8 @@ class Trial {
     with_multi_key_ = IsSerial(Rule::kMultiKey, facts_) && with_multi_key_;
     with_walks_ = true;
     with_walks_ = IsSerial(Rule::kWalk, facts_);
-    for (const Rule rule : {Rule::kSlot, Rule::kPush, Rule::kStrict}) {
+    for (const Rule rule : {Rule::kSlot, Rule::kPush, Rule::kDelete, Rule::kStrict}) {
+      if (rule == Rule::kDelete && !history_.promises().ordered_deletes) continue;
       if (rule == Rule::kStrict && !history_.promises().strict_order) continue;
       Precedence demanded = facts_;
       AddConnectionOrder(rule, demanded);

@@ -22,6 +22,9 @@ constexpr char kLoopEnd[] = "redis.call('append', key, entry) end return r";
 constexpr char kProvenSeldomWrites[] =
     "--proven, seldom writes\nif ARGV[1] then return {redis.call('append', KEYS[1], ARGV[1])} end "
     "return {redis.call('strlen', KEYS[1])}";
+constexpr char kProvenDeletes[] =
+    "--proven, deletes\nreturn {redis.call('append', KEYS[1], ARGV[1]), redis.call('del', "
+    "KEYS[2])}";
 constexpr char kAnyCommand[] = "--any command\nreturn {redis.call(unpack(ARGV))}";
 constexpr char kKeysScript[] = "--keys\nlocal names = redis.call('keys', ARGV[1]) ";
 constexpr char kScanScript[] =
@@ -41,7 +44,9 @@ Call MakeCall(std::vector<Words> commands, std::vector<Access> accesses, bool li
     call.pushes |= pushes;
     call.is_data |= access.writes() && (listed || !pushes);
     call.walks |= access.kind == Access::kNames || access.kind == Access::kPage;
-    if (access.on_log()) call.places.set(access.object % kPlaces);
+    call.deletes |= access.kind == Access::kRemove || access.kind == Access::kRelease;
+    if (access.on_log() || access.kind == Access::kRelease)
+      call.places.set(access.object % kPlaces);
     if (!access.on_family() || access.kind == Access::kPlainPage) continue;
     for (size_t i = 0; i < kFamilyKeys; ++i) call.places.set(Keys::PlaceOf(access.object, i));
     call.multi_key = !listed;
@@ -87,6 +92,12 @@ Words Workload::CommandFor(const Access& access) const {
     if (access.writes()) return {list ? "rpush" : "append", key, keys_.Entry(object, next())};
     if (access.kind == Access::kLength) return {list ? "llen" : "strlen", key};
     return list ? Words{"lrange", key, "0", "-1"} : Words{"get", key};
+  }
+  if (access.kind == Access::kRelease) {
+    const std::string key = keys_.At(object, "lock");
+    const Words commands[] = {
+        {"del", key}, {"getdel", key}, {"hdel", key, "f"}, {"zrem", key, "m"}};
+    return commands[next() % std::size(commands)];
   }
   if (access.kind == Access::kNames) return {"keys", Keys::FamilyPattern(object)};
   if (access.kind == Access::kPage || access.kind == Access::kPlainPage) {
@@ -180,6 +191,16 @@ Call Workload::Push() {
   if (kind == 5) words = {"xadd", keys_.At(place, "stream"), "*", "f", Token(next())};
   if (kind <= 5) call.accesses.clear();
   return call;
+}
+
+Call Workload::Delete(size_t place) {
+  const std::vector<Access> both{{Access::kAppend, place}, {Access::kRelease, place}};
+  const uint64_t kind = random_.Uniform(6);
+  if (kind == 0) return Transaction(both);
+  if (kind > 1) return Plain(Access::kRelease, place);
+  return MakeCall({{"eval", kProvenDeletes, "2", keys_.Log(place), keys_.At(place, "lock"),
+                    keys_.Entry(place, next())}},
+                  both, /*listed=*/true);
 }
 
 // These change nothing. A push may pass them, but not the data before them.

@@ -29,6 +29,8 @@ class Workload {
   Call Any(size_t own_family);
   Call Data(size_t own_family);
   Call Push();
+  // Only its reply shows when it took effect, unless it also appends to the place's string.
+  Call Delete(size_t place);
   Call SeldomWritingScript();
   // A script that is called often. Unless `proven`, it strays now and then, but not early in a run.
   Call UsualScript(size_t place, bool proven);

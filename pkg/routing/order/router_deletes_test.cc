@@ -1,0 +1,267 @@
+// A delete waits for its client's earlier writes, and many deletes share a round.
+#include <gmock/gmock.h>
+
+#include <deque>
+#include <functional>
+
+#include "pkg/routing/order/delete_bursts.h"
+#include "pkg/routing/router_fixture_test.h"
+
+namespace kdb::routing {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::IsEmpty;
+using ::testing::SizeIs;
+
+// It stands in for pkg/rounds, and keeps the ops that it gets.
+class RouterDeletes : public RouterFixture, private CrossGroup {
+ protected:
+  using Lines = std::vector<std::string>;
+
+  void Start(RouterOptions options = {}, uint32_t level_of_group_2 = kKeyLockLevel) {
+    router_.reset();
+    options.script_texts = &texts_;
+    Make(options, links_);
+    router_->SetCrossGroup(this);
+    router_->SetCatalog(TableOf(1, {{1, 0, 511}, {2, 512, 1023}}));
+    ClientHandle second;
+    Send("set " + Key(0) + " v", warm_);
+    Send("set " + Key(1) + " v", second);
+    Settle();
+    link(1).Opened(1, kKeyLockLevel);
+    link(2).Opened(2, level_of_group_2);
+    Settle();
+    Execute(1);
+    Execute(2);
+    TakeReplies();
+  }
+
+  // Each key has a slot of its own. Even keys are in group 1, and odd keys in group 2.
+  static std::string Key(uint32_t n) {
+    const uint32_t slot = n % 2 * 512 + n / 2;
+    return KeyIn(slot, slot);
+  }
+  void SendDeletes(uint32_t first, uint32_t end) {
+    for (uint32_t n = first; n < end; ++n) Send("del " + Key(n));
+  }
+  void SendMulti(const Lines& lines, uint8_t database = 0) {
+    std::vector<QueuedCommand> commands;
+    for (const std::string& line : lines) {
+      const Lines words = absl::StrSplit(line, ' ');
+      commands.push_back({redis::FindCommand(words[0]), {}, database});
+      for (const std::string& word : words) commands.back().args.Add(word);
+    }
+    router_->SubmitTransaction(std::move(commands), {}, resp::Version::kResp2, client_,
+                               [](const std::string&) {});
+  }
+
+  ScriptedLink& link(uint64_t gid) { return *links_.Of(gid); }
+  // Returns the commands that the group has got and not answered.
+  Lines InLog(uint64_t gid) {
+    Settle();
+    Lines all;
+    for (const std::string& batch : link(gid).writes) {
+      for (std::string& command : Commands(batch)) all.push_back(std::move(command));
+    }
+    return all;
+  }
+  void Execute(uint64_t gid) {
+    for (size_t left = link(gid).writes.size(); left > 0; --left) {
+      const size_t ops = Commands(link(gid).writes.front()).size();
+      link(gid).Executed(0, std::vector<wire::Result>(ops, TextResult(":1\r\n")));
+      link(gid).writes.erase(link(gid).writes.begin());
+    }
+    Settle();
+  }
+  Lines InRound() {
+    Settle();
+    Lines names;
+    for (const ShardOp* op : taken_) names.emplace_back(op->command->name);
+    return names;
+  }
+
+  ScriptTexts texts_;
+  std::deque<ShardOp*> taken_;
+
+ private:
+  void Take(ShardOp& op) override { taken_.push_back(&op); }
+  void Claim(const ShardOp&, uint64_t, std::span<const shard::Slot>) override {}
+  void EndClaims(const ShardOp&) override {}
+};
+
+TEST_F(RouterDeletes, ADeleteWaitsForEveryKindOfWriteAtAnotherGroup) {
+  Start();
+  for (const std::string write : {"set ? 1", "rpush ? 1", "ltrim ? 0 1", "expire ? 1", "del ?"}) {
+    Send(std::string(write).replace(write.find('?'), 1, Key(0)));
+    Send("del " + Key(1));
+    EXPECT_THAT(InLog(2), IsEmpty()) << write;
+    Execute(1);
+    EXPECT_THAT(InLog(2), ElementsAre("del " + Key(1))) << write;
+    Execute(2);
+  }
+}
+
+TEST_F(RouterDeletes, ADeletePassesReadsAndLaterWritesPassIt) {
+  Start();
+  Send("get " + Key(0));
+  Send("del " + Key(1));
+  EXPECT_THAT(InLog(2), SizeIs(1));
+  link(1).ReadExecuted(0, {TextResult("$-1\r\n")});
+  Send("del " + Key(2));
+  Send("set " + Key(4) + " 1");
+  EXPECT_THAT(InLog(1), ElementsAre("set " + Key(4)));
+}
+
+TEST_F(RouterDeletes, AtOneGroupADeleteFollowsTheWriteInItsBatch) {
+  Start();
+  Send("set " + Key(0) + " 1");
+  Send("del " + Key(2));
+  Settle();
+  ASSERT_THAT(link(1).writes, SizeIs(1));
+  const wire::Batch batch = *wire::DecodeBatch(link(1).writes[0]);
+  EXPECT_THAT(batch.ops.at(1).follows, ElementsAre(shard::SlotOf(Key(0))));
+}
+
+TEST_F(RouterDeletes, TransactionsAndScriptsThatMayDeleteWait) {
+  Start();
+  Send("set " + Key(0) + " 1");
+  SendMulti({"incr " + Key(1), "hdel " + Key(3) + " f"});
+  Send("eval redis.call('del',KEYS[1]) 1 " + Key(5));
+  Send("eval redis.call('incr',KEYS[1]) 1 " + Key(7));
+  EXPECT_THAT(InLog(2), ElementsAre("eval redis.call('incr',KEYS[1])"));
+  Execute(1);
+  EXPECT_THAT(InLog(2), SizeIs(3));
+}
+
+TEST_F(RouterDeletes, ThePartsOfAWideDeleteWaitForEarlierWritesButNotForEachOther) {
+  Start();
+  Send("set " + Key(0) + " 1");
+  std::string line = "del";
+  for (const std::string& tag : {Key(2), Key(3)}) {
+    for (int n = 0; n < 1001; ++n) line += " {" + tag + "}" + std::to_string(n);
+  }
+  Send(line);
+  EXPECT_THAT(InLog(2), IsEmpty());
+  Execute(1);
+  for (int step = 0; step < 3; ++step) {
+    EXPECT_THAT(InLog(2), SizeIs(1)) << step;
+    Execute(2);
+  }
+}
+
+TEST_F(RouterDeletes, TheSettingEndsTheWait) {
+  Start({.ordered_deletes = false});
+  Send("set " + Key(0) + " 1");
+  SendDeletes(1, 11);
+  EXPECT_THAT(InLog(2), SizeIs(5));
+  EXPECT_THAT(InRound(), IsEmpty());
+}
+
+TEST_F(RouterDeletes, AFewDeletesTakeTurns) {
+  Start();
+  SendDeletes(0, kChangesOfDeleteBurst);
+  for (uint32_t n = 0; n < kChangesOfDeleteBurst; ++n) {
+    EXPECT_THAT(InLog(1 + n % 2), ElementsAre("del " + Key(n)));
+    EXPECT_THAT(InLog(2 - n % 2), IsEmpty());
+    Execute(1 + n % 2);
+  }
+  EXPECT_THAT(InRound(), IsEmpty());
+}
+
+TEST_F(RouterDeletes, OneMoreChangeOfGroupMakesABurst) {
+  Start();
+  SendDeletes(0, kChangesOfDeleteBurst + 1);
+  EXPECT_THAT(InRound(), SizeIs(kChangesOfDeleteBurst + 1));
+  EXPECT_THAT(InLog(1), IsEmpty());
+}
+
+TEST_F(RouterDeletes, ALongPipelineDoesNotWaitForItsFirstBurst) {
+  Start();
+  const std::string lines[] = {"del " + Key(0), "del " + Key(1)};
+  for (int n = 0; n < 1000; ++n) Send(lines[n % 2]);
+  EXPECT_THAT(InRound(), SizeIs(1000));
+}
+
+TEST_F(RouterDeletes, OnlyCommandsThatMustWaitJoinABurst) {
+  Start();
+  for (uint32_t n = 0; n < 5; ++n) {
+    Send("incr " + Key(100));
+    Send("del " + Key(n + 1));
+    Send("hset " + Key(n + 1) + " f v");
+  }
+  EXPECT_THAT(InLog(1), SizeIs(5));
+  EXPECT_THAT(InRound(), IsEmpty());
+  Execute(1);
+  EXPECT_THAT(InRound(), ElementsAre("del", "hset", "del", "hset", "del", "hset", "del", "hset",
+                                     "del", "hset"));
+}
+
+TEST_F(RouterDeletes, ABurstEndsBeforeADeleteThatWaitsForAWriteOutside) {
+  Start();
+  SendDeletes(0, 5);
+  Send("incr " + Key(100));
+  SendDeletes(5, 7);
+  EXPECT_THAT(InRound(), SizeIs(5));
+  Execute(1);
+  EXPECT_THAT(InRound(), SizeIs(5));
+}
+
+TEST_F(RouterDeletes, CommandsWithSeveralNamedKeysJoin) {
+  Start();
+  Send("del " + Key(0) + " " + Key(2));
+  SendMulti({"incr " + Key(1), "srem " + Key(3) + " m"});
+  Send("unlink " + Key(4) + " " + Key(5));
+  Send("eval redis.call('del',KEYS[1]) 1 " + Key(7));
+  Send("del " + Key(8));
+  EXPECT_THAT(InRound(), ElementsAre("del", "multi", "unlink", "eval", "del"));
+}
+
+TEST_F(RouterDeletes, NoBurstWouldLockASlot) {
+  const std::function<void()> needs_slots[] = {
+      [this] { Send("eval redis.call('del',ARGV[1]) 1 " + Key(9)); },
+      [this] { Send("eval redis.call('del',KEYS[1]) 0"); },
+      [this] { SendMulti({"del k"}, /*database=*/9); },
+      [this] {
+        SendMulti({"del " + Key(9), "move " + Key(9) + " 9"});
+      }};
+  for (const auto& send : needs_slots) {
+    Start();
+    SendDeletes(0, 5);
+    send();
+    EXPECT_THAT(InRound(), SizeIs(5));
+    taken_.clear();
+  }
+}
+
+TEST_F(RouterDeletes, DeletesTakeTurnsWhileAGroupCannotLockKeys) {
+  Start({}, kKeyLockLevel - 1);
+  SendDeletes(0, 20);
+  EXPECT_THAT(InRound(), IsEmpty());
+  EXPECT_THAT(InLog(1), SizeIs(1));
+}
+
+TEST_F(RouterDeletes, StrictOrderMakesNoBurst) {
+  Start({.strict_order = true});
+  SendDeletes(0, 20);
+  EXPECT_THAT(InRound(), IsEmpty());
+}
+
+TEST_F(RouterDeletes, ADeleteOfAFailedBurstGoesAloneAndStaysAtomic) {
+  Start();
+  Send("del " + Key(0));
+  Send("del " + Key(1) + " " + Key(3));
+  SendDeletes(4, 7);
+  ASSERT_THAT(InRound(), SizeIs(5));
+  router_->SetCatalog(TableOf(2, {{1, 0, 511}, {2, 512, 512}, {1, 513, 513, 2}, {2, 514, 1023}}));
+  for (ShardOp* op : std::exchange(taken_, {})) {
+    router_->FailRound(*op, {"-ERR too large\r\n", ReplyKind::kTooLarge});
+  }
+  EXPECT_THAT(InLog(1), ElementsAre("del " + Key(0)));
+  Execute(1);
+  EXPECT_THAT(InRound(), ElementsAre("del"));
+  EXPECT_THAT(InLog(2), IsEmpty());
+}
+
+}  // namespace
+}  // namespace kdb::routing
