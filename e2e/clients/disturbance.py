@@ -135,14 +135,19 @@ def _play(test, cluster, database, producer, worker, env, complaint, steps):
 
 
 @contextlib.contextmanager
-def running(test, cluster, database, producer, worker, env, complaint, prefix="", per_step=JOBS_PER_STEP):
-    """Yields the Jobs once some have run, and waits for all of them at the end. `prefix` keeps the files of two queues apart."""
+def running(test, cluster, database, producer, worker, env, complaint, prefix="", per_step=JOBS_PER_STEP, at_both_proxies=False):
+    """Yields the Jobs once some have run, and waits for all of them at the end. `prefix` keeps the files of two queues apart.
+
+    With `at_both_proxies`, a second worker uses the producer's proxy.
+    """
     journal = Journal(test.work / f"{prefix}journal")
     urls = [f"redis://127.0.0.1:{port}/{database}" for port in cluster.redis_ports()]
     env = dict(os.environ, **(env or {}), PRODUCER_URL=urls[0], WORKER_URL=urls[1], JOURNAL=str(journal.path))
     with contextlib.ExitStack() as stack:
         programs = [stack.enter_context(Program(test, prefix + name, argv, env))
                     for name, argv in (("producer", producer), ("worker", worker)) if argv]
+        if at_both_proxies:
+            programs.append(stack.enter_context(Program(test, f"{prefix}second-worker", worker, dict(env, WORKER_URL=urls[0]))))
         with Jobs(journal, programs, per_step) as jobs:
             jobs.await_more("the start")
             yield jobs

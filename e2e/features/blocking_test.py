@@ -91,6 +91,29 @@ def oldest_first(scene):
     scene.client.check("LRANGE fifo 0 -1", [b"8"])
 
 
+def shared_by_proxies(scene: Scene) -> None:
+    """The push comes through proxy 0, whose worker would get every job if the proxies did not take turns."""
+    for pop, push in (("BRPOP shared 0", "LPUSH shared x"),
+                      ("XREADGROUP GROUP g worker BLOCK 0 STREAMS {far}shared >", "XADD {far}shared * f x")):
+        scene.client.run("XGROUP", "CREATE", "{far}shared", "g", "$", "MKSTREAM")
+        workers, taken = [scene.block(pop, proxy) for proxy in range(2)], [0, 0]
+        for _ in range(JOBS):
+            scene.client.run(*push.split())
+            readable = select.select([worker.socket for worker in workers], [], [], instrumented.seconds(30))[0]
+            expect(f"the workers that got one job of {pop}", len(readable), 1)
+            proxy = [worker.socket for worker in workers].index(readable[0])
+            workers[proxy].reply()
+            taken[proxy] += 1
+            workers[proxy].send(command(*pop.split()))
+            scene.await_blocked(proxy, 1)
+            time.sleep(0.002)  # clients whose ages differ by less than 1 ms are equals
+        if min(taken) < JOBS / 5:
+            raise Failure(f"the workers in {pop} got {taken} jobs")
+        for proxy, worker in enumerate(workers):
+            worker.close()
+            scene.await_blocked(proxy, 0)
+
+
 def on_other_thread(scene: Scene) -> CheckingClient:
     """Returns a client of proxy 1 that does not share the waiters' thread. WATCH keeps it there."""
     client = scene.connect(1)
@@ -183,12 +206,33 @@ def several_groups(scene):
 
 
 def unblock(scene):
-    for option, reply in (("TIMEOUT", None), ("ERROR", b"-UNBLOCKED client unblocked via CLIENT UNBLOCK")):
-        waiter = scene.block("BLPOP near far 0", proxy=0)
-        scene.client.check(f"CLIENT UNBLOCK {waiter.id} {option}", b":1")
-        expect(f"CLIENT UNBLOCK {option}", waiter.reply(), reply)
-        expect("blocked_clients", scene.blocked(0), 0)
-        scene.client.check(f"CLIENT UNBLOCK {waiter.id}", b":0")
+    for proxy in range(2):
+        for option, reply in (("TIMEOUT", None), ("ERROR", b"-UNBLOCKED client unblocked via CLIENT UNBLOCK")):
+            waiter = scene.block("BLPOP near far 0", proxy)
+            scene.client.check(f"CLIENT UNBLOCK {waiter.id} {option}", b":1")
+            expect(f"CLIENT UNBLOCK {option}", waiter.reply(), reply)
+            expect("blocked_clients", scene.blocked(proxy), 0)
+            scene.client.check(f"CLIENT UNBLOCK {waiter.id}", b":0")
+
+
+def clients_of_other_proxy(scene: Scene) -> None:
+    def is_listed() -> bool:
+        return b"id=%d " % waiter.id in scene.client.run("CLIENT", "LIST")
+
+    def unanswered() -> int:
+        return int(scene.client.info("stats")["unanswered_proxies"])
+
+    waiter = scene.block("BLPOP listed 0")
+    expect("CLIENT LIST has the other proxy's client", is_listed(), True)
+    before = unanswered()
+    scene.cluster.signal(["proxy-1"], signal.SIGSTOP)
+    try:
+        expect("CLIENT LIST has a stopped proxy's client", is_listed(), False)
+    finally:
+        scene.cluster.signal(["proxy-1"], signal.SIGCONT)
+    expect("unanswered_proxies", unanswered(), before + 1)
+    scene.client.check(f"CLIENT KILL ID {waiter.id}", b":1")
+    expect("the killed client's connection", waiter.socket.recv(1), b"")
 
 
 def departures(scene):
@@ -317,8 +361,8 @@ def blocking(test):
     _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
     with two_groups(test) as cluster:
-        scenes = (wake_up, oldest_first, one_entry_per_job, no_pipeline_passes, pushes_that_leave_nothing, timeouts, several_groups,
-                  unblock, departures, put_back_expiry, killed_leader, moved_slot, crowd, drain)
+        scenes = (wake_up, oldest_first, shared_by_proxies, one_entry_per_job, no_pipeline_passes, pushes_that_leave_nothing, timeouts,
+                  several_groups, unblock, clients_of_other_proxy, departures, put_back_expiry, killed_leader, moved_slot, crowd, drain)
         play_all(test, [lambda scene=scene: play(scene) for scene in scenes])
 
 

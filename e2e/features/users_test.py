@@ -73,7 +73,8 @@ def changes(cluster, admin):
         expect("EXEC after the change", (denied[:7], near), (b"-NOPERM", b"3"))
         admin.run("PUBLISH", "news1", "hello")
         expect("the other subscriber", kept.reply(), [b"message", b"news1", b"hello"])
-        expect("CLIENT KILL", other.run("CLIENT", "KILL", "USER", "app", "TYPE", "pubsub"), b":1")
+        expect("CLIENT KILL without the right", app.run("CLIENT", "KILL", "TYPE", "pubsub")[:7], b"-NOPERM")
+        expect("CLIENT KILL at the other proxy", admin.run("CLIENT", "KILL", "USER", "app", "TYPE", "pubsub"), b":1")
         kept.close()
     admin.check(f"ACL SETUSER own on >{PASSWORD} +@all &news*", OK)
     with log_in(cluster, 0, "own") as own:  # valkey#3182 lost the reply

@@ -122,6 +122,7 @@ void KeyQueue::OnReport(const Reporter& from, Report report, Clock::Duration now
 // --- Tries.
 
 void KeyQueue::OnTryBegan(Seat seat) {
+  rivals_.OnTryBegan();
   seat->signals = signals_;
   if (std::exchange(seat->asleep, false)) --sleepers_;
 }

@@ -175,6 +175,18 @@ TEST_F(KeyQueueTest, ABacklogEndsTheYieldingUntilTheKeyIsEmpty) {
   EXPECT_TRUE(queue_.Detains(newcomer, now_));
 }
 
+TEST_F(KeyQueueTest, RivalsThatKeepFindingTheKeyEmptyDetainNobodyForEver) {
+  Hear({1});
+  queue_.OnSignal(now_);
+  ASSERT_TRUE(queue_.Detains(Arrive(5), now_));
+  const Clock::Duration end = now_ + kLongestYield;
+  for (uint64_t empty_tries = 1; now_ < end; now_ += kYieldFor / 2) {
+    EXPECT_THAT(Decide(), IsEmpty());
+    Hear({1}, empty_tries++);
+  }
+  EXPECT_THAT(Decide(), ElementsAre(5));
+}
+
 TEST_F(KeyQueueTest, ALateReportIsIgnored) {
   Block(2);
   Hear({});

@@ -38,7 +38,8 @@ void Rivals::OnEmpty(bool passed, Clock::Duration now) {
   next_passed_at_ = now + kPassedEvery;
 }
 
-// A proxy that has neither taken the element nor reported may be dead. If not, it reports again.
+// A proxy that has neither taken the element nor reported may be dead. A live one loses its claims
+// only until its next report.
 void Rivals::OnServed(Clock::Duration now) {
   if (now < YieldEnd()) return;
   for (Rival& rival : rivals_) {
@@ -53,10 +54,11 @@ void Rivals::StartOver() {
 }
 
 Clock::Duration Rivals::YieldEnd() const {
-  if (yields_since_ == kNever) return kNever;
+  const Clock::Duration latest = idle_since_ == kNever ? kNever : idle_since_ + kLongestYield;
+  if (yields_since_ == kNever) return latest;
   Clock::Duration head_start{};
   for (const Rival& rival : rivals_) head_start = std::max(head_start, rival.from.head_start);
-  return yields_since_ + kYieldFor + head_start;
+  return std::min(latest, yields_since_ + kYieldFor + head_start);
 }
 
 bool Rivals::Precede(const Claim& claim, Clock::Duration now) const {
@@ -68,6 +70,7 @@ bool Rivals::Precede(const Claim& claim, Clock::Duration now) const {
 
 Clock::Duration Rivals::Yield(Clock::Duration now) {
   yields_since_ = std::min(yields_since_, now);
+  idle_since_ = std::min(idle_since_, now);
   return YieldEnd();
 }
 

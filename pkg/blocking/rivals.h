@@ -17,6 +17,8 @@ inline constexpr Clock::Duration kNever = Clock::Duration::max();
 inline constexpr size_t kMaxClaims = 16;
 // A proxy leaves an element to other proxies for this long, plus their head start.
 inline constexpr std::chrono::milliseconds kYieldFor{20};
+// Reports can renew that wait. A client may have other keys, so it tries after this long anyway.
+inline constexpr std::chrono::milliseconds kLongestYield{250};
 // Clients whose ages differ by less are equals. This saves hand-overs at high rates.
 inline constexpr std::chrono::milliseconds kSameAge{1};
 // A silent proxy is forgotten after the first time if it has no clients. A queue without clients is
@@ -56,6 +58,7 @@ class Rivals {
   void OnReport(const Reporter& from, Report report, Clock::Duration now);
   // A push or a signal brings an element.
   void OnElement();
+  void OnTryBegan() { idle_since_ = kNever; }
   // A try of this proxy has found the key empty. `passed`: it was sent for a signalled element.
   void OnEmpty(bool passed, Clock::Duration now);
   // A client of this proxy has got an element.
@@ -93,7 +96,8 @@ class Rivals {
   // After a whole wait the key has a backlog or a rival has failed. Then no client waits for rivals
   // until some proxy finds the key empty.
   Clock::Duration yields_since_ = kNever;
-  bool has_element_ = false;  // one has come since the key was empty
+  Clock::Duration idle_since_ = kNever;  // the first wait since the last try of this proxy
+  bool has_element_ = false;             // one has come since the key was empty
 
   uint64_t empty_tries_ = 0;
   Report sent_;

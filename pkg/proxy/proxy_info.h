@@ -20,6 +20,9 @@ namespace kdb::proxy {
 
 struct ClientInfo;
 
+// The lower bits of a client's id count its proxy's clients. The upper bits are a random number.
+inline constexpr int kClientCounterBits = 32;
+
 // Sums over the trackers of all threads (tracker.h).
 struct TrackingCounts {
   std::atomic<int64_t> clients{0};
@@ -65,6 +68,7 @@ struct ProxyInfo {
   mutable std::atomic<uint64_t> commands_processed{0};
   mutable std::atomic<uint64_t> input_bytes{0};
   mutable std::atomic<uint64_t> output_bytes{0};
+  mutable std::atomic<uint64_t> unanswered_proxies{0};  // see client_exchange.h
 };
 
 // Every connection of every I/O thread. Thread-safe.

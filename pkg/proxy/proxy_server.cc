@@ -55,7 +55,8 @@ ProxyServer::ProxyServer(const ProxyOptions& options, const Clock& clock, Random
                                    Random(random_.Next()))),
       packing_(std::max<size_t>(options.io_threads, 1)),
       redirects_(clients_, feed_, Random(random_.Next())),
-      shared_{{info_, users_, denials_, *catalog_, clock_, clients_},
+      exchange_({clients_, feed_, clock_, info_, metrics, random_.Next()}),
+      shared_{{info_, users_, denials_, *catalog_, clock_, clients_, exchange_},
               info_,
               metrics_,
               registry_,
@@ -135,8 +136,8 @@ void ProxyServer::CreateThreads() {
       std::min(options_.max_output_bytes, options_.max_output_total_bytes);
   options.router.strict_order = options_.strict_order;
   options.router.atomic_multi_key = options_.atomic_multi_key;
-  options.router.max_key_bytes = options_.max_key_bytes;
   options.router.ordered_deletes = options_.ordered_deletes;
+  options.router.max_key_bytes = options_.max_key_bytes;
   options.connection.request.max_bulk_bytes = options_.max_bulk_bytes;
   options.connection.request.max_request_bytes = options_.max_request_bytes;
   options.connection.max_output_bytes = options_.max_output_bytes;
@@ -159,6 +160,8 @@ void ProxyServer::StartFeed() {
   for (const auto& thread : threads_) receivers.push_back(&thread->tracker());
   const size_t redirects_number = receivers.size();
   receivers.push_back(&redirects_);
+  const size_t exchange_number = receivers.size();
+  receivers.push_back(&exchange_);
   pubsub::FeedOptions options;
   options.deadline = options_.deadline;
   options.on_names = [this](const std::array<size_t, 3>& names) {
@@ -166,6 +169,7 @@ void ProxyServer::StartFeed() {
   };
   feed_.Start(options, random_.Next(), std::move(receivers));
   redirects_.Start(redirects_number, threads_.front()->executor());
+  exchange_.Start(exchange_number, threads_.front()->executor());
 }
 
 std::vector<IoThread*> ProxyServer::Threads() const {

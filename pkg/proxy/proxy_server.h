@@ -19,6 +19,7 @@
 #include "pkg/obs/metrics.h"
 #include "pkg/proxy/acceptor.h"
 #include "pkg/proxy/catalog_admin.h"
+#include "pkg/proxy/client_exchange.h"
 #include "pkg/proxy/client_list.h"
 #include "pkg/proxy/cross_slot_reporter.h"
 #include "pkg/proxy/io_thread.h"
@@ -52,8 +53,8 @@ struct ProxyOptions {
   uint64_t max_key_bytes = 1 << 20;  // of a key that a command may create
   bool strict_order = false;         // these three are as in routing::RouterOptions
   bool atomic_multi_key = true;
-  uint64_t max_input_total_bytes = 1 << 30;   // requests of all clients; beyond, they wait
   bool ordered_deletes = true;
+  uint64_t max_input_total_bytes = 1 << 30;   // requests of all clients; beyond, they wait
   uint64_t max_output_bytes = 256 << 20;      // unread replies of one client
   uint64_t max_output_total_bytes = 1 << 30;  // of all; beyond, who has most of them is cut off
   uint64_t max_queued_bytes = 64 << 20;       // commands without a reply, per I/O thread
@@ -116,6 +117,7 @@ class ProxyServer {
   std::unique_ptr<CatalogAdmin> catalog_;
   ThreadPacking packing_;
   Redirects redirects_;
+  ClientExchange exchange_;
   IoShared shared_;
   std::optional<CrossSlotReporter> reporter_;  // ends after catalog_, which calls it back
   std::atomic<bool> loaded_ = false;

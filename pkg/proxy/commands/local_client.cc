@@ -63,55 +63,42 @@ void OwnInfo(LocalCall& call) {
   call.reply.Verbatim("txt", line + "\n");
 }
 
-struct ListFilter {
-  std::optional<std::vector<int64_t>> ids;
-  bool nobody = false;             // a type of client that a proxy does not have
-  std::optional<bool> subscribed;  // else
-};
-
 // The error's text, or empty.
-std::string ParseListFilter(std::span<const std::string_view> args, ListFilter* filter) {
+std::string ParseListFilter(std::span<const std::string_view> args, ClientFilter* filter) {
   if (args.size() == 2) return {};
   if (redis::EqualsIgnoreCase(args[2], "type") && args.size() == 4) {
     std::string type = redis::ToLower(args[3]);
     if (!IsClientType(type)) {
       return fmt::format("ERR Unknown client type '{}'", args[3].substr(0, args[3].find('\0')));
     }
-    filter->nobody = type != "normal" && type != "pubsub";
-    filter->subscribed = type == "pubsub";
+    filter->type = std::move(type);
     return {};
   }
   if (!redis::EqualsIgnoreCase(args[2], "id") || args.size() < 4) return "ERR syntax error";
-  filter->ids.emplace();
   for (std::string_view arg : args.subspan(3)) {
     std::optional<int64_t> id = redis::ParseInteger(arg);
     if (!id.has_value()) return "ERR Invalid client ID";
-    filter->ids->push_back(*id);
+    filter->ids.push_back(static_cast<uint64_t>(*id));
   }
-  std::sort(filter->ids->begin(), filter->ids->end());
+  std::ranges::sort(filter->ids);
+  filter->ids.erase(std::unique(filter->ids.begin(), filter->ids.end()), filter->ids.end());
   return {};
 }
 
 void List(LocalCall& call) {
-  ListFilter filter;
+  ClientFilter filter;
   if (std::string error = ParseListFilter(call.args, &filter); !error.empty())
     return call.reply.Error(error);
-  call.proxy.clients.List([filter = std::move(filter), version = call.client.version,
-                           &clock = call.proxy.clock,
-                           done = call.Later()](const std::vector<ClientInfo>& clients) mutable {
+  auto reply = [version = call.client.version,
+                done = call.Later()](const ClientAnswer& answer) mutable {
     std::string text;
-    Clock::Duration now = clock.Monotonic();
-    for (const ClientInfo& c : clients) {
-      bool listed = !filter.nobody &&
-                    filter.subscribed.value_or(c.subscribed()) == c.subscribed() &&
-                    (!filter.ids.has_value() ||
-                     std::binary_search(filter.ids->begin(), filter.ids->end(), c.id));
-      if (listed) text += DescribeClient(c, now) + "\n";
-    }
+    for (const ClientAnswer::Line& line : answer.lines) text.append(line.text).append("\n");
     std::string out;
     resp::ReplyWriter(version, out).Verbatim("txt", text);
     done(std::move(out));
-  });
+  };
+  call.proxy.cluster_clients.Run(call.client.id, {ClientRequest::Verb::kList, std::move(filter)},
+                                 std::move(reply));
 }
 
 void Unblock(LocalCall& call) {
@@ -122,9 +109,12 @@ void Unblock(LocalCall& call) {
   }
   const absl::StatusOr<int64_t> id = redis::IntegerArgument(call.args[2]);
   if (!id.ok()) return call.reply.Error(redis::ErrorText(id.status()));
-  call.proxy.clients.Unblock(
-      static_cast<uint64_t>(*id), reason == "error",
-      [done = call.Later()](bool was_blocked) mutable { done(was_blocked ? ":1\r\n" : ":0\r\n"); });
+  const ClientRequest::Verb verb =
+      reason == "error" ? ClientRequest::Verb::kUnblockWithError : ClientRequest::Verb::kUnblock;
+  call.proxy.cluster_clients.Run(call.client.id, {verb, {.ids = {static_cast<uint64_t>(*id)}}},
+                                 [done = call.Later()](const ClientAnswer& answer) mutable {
+                                   done(answer.count > 0 ? ":1\r\n" : ":0\r\n");
+                                 });
 }
 
 void Reply(LocalCall& call) {

@@ -1,4 +1,4 @@
-// CLIENT KILL, PAUSE and UNPAUSE. They act on the clients of this proxy.
+// CLIENT KILL, which covers all proxies, and CLIENT PAUSE and UNPAUSE, which act on this proxy.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -18,23 +18,8 @@ namespace {
 // Longer times would overflow the clock's nanoseconds.
 constexpr std::chrono::milliseconds kLongestPause = std::chrono::hours(24 * 365 * 100);
 
-struct KillFilter {
-  std::optional<uint64_t> id;
-  std::optional<std::string> address;
-  std::optional<std::string> local_address;
-  std::optional<std::string> type;
-  std::optional<std::string> user;
-  int64_t min_age_seconds = 0;
+struct KillFilter : ClientFilter {
   bool skips_caller = true;
-
-  bool Matches(const ClientInfo& client, Clock::Duration now) const {
-    const std::string_view own_type = client.subscribed() ? "pubsub" : "normal";
-    const auto age = std::chrono::duration_cast<std::chrono::seconds>(now - client.since);
-    return (!id || *id == client.id) && (!address || *address == client.address) &&
-           (!local_address || *local_address == client.local_address) &&
-           (!type || *type == own_type) && (!user || *user == client.login.name()) &&
-           age.count() >= min_age_seconds;
-  }
 };
 
 absl::Status BadKill(std::string_view why) {
@@ -45,7 +30,7 @@ absl::Status ParseKillOption(redis::Arguments& rest, const Users& users, KillFil
   if (rest.Option("ID", 1)) {
     const std::optional<int64_t> id = redis::ParseInteger(rest.Next());
     if (id.value_or(0) < 1) return BadKill("client-id should be greater than 0");
-    filter.id = static_cast<uint64_t>(*id);
+    filter.ids = {static_cast<uint64_t>(*id)};
   } else if (rest.Option("MAXAGE", 1)) {
     const std::optional<int64_t> age = redis::ParseInteger(rest.Next());
     if (!age) return BadKill("maxage is not an integer or out of range");
@@ -91,15 +76,15 @@ void ClientKill(LocalCall& call) {
   const Clock::Duration now = call.proxy.clock.Monotonic();
   const bool kills_caller = !filter->skips_caller && filter->Matches(call.client, now);
   if (kills_caller) call.CloseAfterReply();
-  auto matches = [filter = *filter, now, caller = call.client.id](const ClientInfo& client) {
-    return client.id != caller && filter.Matches(client, now);
-  };
-  call.proxy.clients.Kill(matches, [kills_caller, by_address = call.args.size() == 3,
-                                    done = call.Later()](size_t others) mutable {
-    const size_t killed = others + (kills_caller ? 1 : 0);
+  ClientRequest request{ClientRequest::Verb::kKill, *filter};
+  request.filter.except_id = call.client.id;
+  auto reply = [kills_caller, by_address = call.args.size() == 3,
+                done = call.Later()](const ClientAnswer& others) mutable {
+    const uint64_t killed = others.count + (kills_caller ? 1 : 0);
     if (!by_address) return done(fmt::format(":{}\r\n", killed));
     done(killed > 0 ? "+OK\r\n" : "-ERR No such client\r\n");
-  });
+  };
+  call.proxy.cluster_clients.Run(call.client.id, std::move(request), std::move(reply));
 }
 
 void ClientPauseCommand(LocalCall& call) {

@@ -17,6 +17,7 @@
 #include "pkg/proxy/auth/denial_log.h"
 #include "pkg/proxy/auth/users.h"
 #include "pkg/proxy/catalog_admin.h"
+#include "pkg/proxy/client_request.h"
 #include "pkg/proxy/diagnostics/command_usage.h"
 #include "pkg/proxy/proxy_info.h"
 #include "pkg/proxy/push/tracking_options.h"
@@ -71,6 +72,7 @@ struct ProxyContext {
   CatalogAdmin& catalog;
   const Clock& clock;
   ClientDirectory& clients;
+  ClusterClients& cluster_clients;
 };
 
 // One command of one client, on its connection's thread. The handler appends one reply to `reply`,

@@ -322,8 +322,9 @@ void Set(LocalCall& call) {
 
 void ResetStat(LocalCall& call) {
   call.CollectCounts([&info = call.proxy.info, &usage = call.usage, done = call.Later()]() mutable {
-    for (auto* counter : {&info.connections_received, &info.connections_rejected,
-                          &info.commands_processed, &info.input_bytes, &info.output_bytes}) {
+    for (auto* counter :
+         {&info.connections_received, &info.connections_rejected, &info.commands_processed,
+          &info.input_bytes, &info.output_bytes, &info.unanswered_proxies}) {
       counter->store(0);
     }
     usage.Reset();

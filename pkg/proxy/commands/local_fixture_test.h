@@ -67,6 +67,19 @@ class ScriptedClients final : public ClientDirectory {
   BlockedCounts blocked_counts;
 };
 
+// A cluster of one proxy.
+class OnlyOwnClients final : public ClusterClients {
+ public:
+  OnlyOwnClients(ClientDirectory& clients, const Clock& clock) : clients_(clients), clock_(clock) {}
+  void Run(uint64_t /*caller*/, ClientRequest request, ClientAnswerDone done) override {
+    RunClientRequest(request, clients_, clock_, std::move(done));
+  }
+
+ private:
+  ClientDirectory& clients_;
+  const Clock& clock_;
+};
+
 class LocalCommandTest : public ::testing::Test {
  protected:
   LocalCommandTest() {
@@ -176,7 +189,8 @@ inline std::string LocalCommandTest::Run(const std::vector<std::string_view>& ar
   if (!status.ok())
     return "refused: " + std::string(status.message().data(), status.message().size());
   Users users(*passwords_, obs::NullLogger(), [] {});
-  ProxyContext proxy{info_, users, denials_, catalog_, clock_, clients_};
+  OnlyOwnClients cluster_clients(clients_, clock_);
+  ProxyContext proxy{info_, users, denials_, catalog_, clock_, clients_, cluster_clients};
   Call call(*this, *command, args, proxy);
   later_.reset();
   FindLocalHandler(command->name)(call);

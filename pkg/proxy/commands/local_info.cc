@@ -162,13 +162,14 @@ std::string StatsSection(const Facts& facts) {
       "pubsub_patterns:{}\r\npubsubshard_channels:{}\r\nlatest_fork_usec:0\r\ntotal_forks:0\r\n"
       "active_defrag_hits:0\r\nactive_defrag_misses:0\r\nactive_defrag_key_hits:0\r\n"
       "active_defrag_key_misses:0\r\nmigrate_cached_sockets:0\r\nslave_expires_tracked_keys:0\r\n"
-      "total_error_replies:{}\r\n{}",
+      "total_error_replies:{}\r\nunanswered_proxies:{}\r\n{}",
       info.connections_received.load(), info.commands_processed.load(), facts.rate.commands,
       info.input_bytes.load(), info.output_bytes.load(), kilobytes(facts.rate.received),
       kilobytes(facts.rate.sent), info.connections_rejected.load(),
       facts.limit ? fmt::format("evicted_keys:{}\r\n", facts.limit->evicted_keys) : "",
       facts.usage.hits, facts.usage.misses, info.subscribed[0].load(), info.subscribed[1].load(),
-      info.subscribed[2].load(), facts.usage.error_replies, ExpiryAndTrackingFields(facts));
+      info.subscribed[2].load(), facts.usage.error_replies, info.unanswered_proxies.load(),
+      ExpiryAndTrackingFields(facts));
 }
 
 // Clients see one server that takes writes; its replicas are the groups' own.

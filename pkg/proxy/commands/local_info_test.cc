@@ -61,7 +61,7 @@ used_memory used_memory_human used_memory_rss used_memory_rss_human used_memory_
 # Persistence
 loading async_loading rdb_changes_since_last_save rdb_bgsave_in_progress rdb_last_save_time rdb_last_bgsave_status rdb_last_bgsave_time_sec rdb_current_bgsave_time_sec rdb_saves rdb_last_cow_size aof_enabled aof_rewrite_in_progress aof_rewrite_scheduled aof_last_rewrite_time_sec aof_current_rewrite_time_sec aof_last_bgrewrite_status aof_rewrites aof_last_write_status aof_last_cow_size aof_pending_rewrite aof_delayed_fsync module_fork_in_progress module_fork_last_cow_size
 # Stats
-total_connections_received total_commands_processed instantaneous_ops_per_sec total_net_input_bytes total_net_output_bytes instantaneous_input_kbps instantaneous_output_kbps rejected_connections sync_full sync_partial_ok sync_partial_err evicted_keys keyspace_hits keyspace_misses pubsub_channels pubsub_patterns pubsubshard_channels latest_fork_usec total_forks active_defrag_hits active_defrag_misses active_defrag_key_hits active_defrag_key_misses migrate_cached_sockets slave_expires_tracked_keys total_error_replies expired_subkeys expired_keys expiry_hold_seconds expiry_hold_uneven tracking_total_keys tracking_total_items tracking_total_prefixes
+total_connections_received total_commands_processed instantaneous_ops_per_sec total_net_input_bytes total_net_output_bytes instantaneous_input_kbps instantaneous_output_kbps rejected_connections sync_full sync_partial_ok sync_partial_err evicted_keys keyspace_hits keyspace_misses pubsub_channels pubsub_patterns pubsubshard_channels latest_fork_usec total_forks active_defrag_hits active_defrag_misses active_defrag_key_hits active_defrag_key_misses migrate_cached_sockets slave_expires_tracked_keys total_error_replies unanswered_proxies expired_subkeys expired_keys expiry_hold_seconds expiry_hold_uneven tracking_total_keys tracking_total_items tracking_total_prefixes
 # Replication
 role connected_slaves master_failover_state repl_backlog_active repl_backlog_size repl_backlog_first_byte_offset repl_backlog_histlen
 # CPU
@@ -213,10 +213,10 @@ TEST_F(LocalInfoTest, DoesNotAskMetaWhenNobodyWantsItsSection) {
 
 TEST_F(LocalInfoTest, EveryLineIsAFieldOrAHeading) {
   Users users(open_, obs::NullLogger(), [] {});
-  for (absl::string_view line :
-       absl::StrSplit(InfoSections({info_, users, denials_, catalog_, clock_, clients_}, usage_,
-                                   {"all"}, {1, 2}),
-                      "\r\n")) {
+  OnlyOwnClients cluster_clients(clients_, clock_);
+  const ProxyContext proxy{info_, users, denials_, catalog_, clock_, clients_, cluster_clients};
+  const std::string text = InfoSections(proxy, usage_, {"all"}, {1, 2});
+  for (absl::string_view line : absl::StrSplit(text, "\r\n")) {
     EXPECT_TRUE(line.empty() || line.substr(0, 2) == "# " || line.find(':') != line.npos) << line;
   }
 }

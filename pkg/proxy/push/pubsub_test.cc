@@ -1,4 +1,5 @@
 // Pub/sub between whole proxies over real sockets.
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 
 #include "pkg/proxy/proxy_fixture_test.h"
@@ -33,6 +34,26 @@ TEST_F(PubsubTest, MessagesGoFromOneProxyToAnother) {
   Expect(publisher, "PUBSUB NUMSUB a", "*2\r\n$1\r\na\r\n:1\r\n");
   Expect(subscriber, "RESET", "+RESET\r\n");
   Expect(subscriber, "GET x", "$-1\r\n");
+}
+
+TEST_F(PubsubTest, ClientsNeitherSeeNorForgeTheSignalsBetweenProxies) {
+  Client listener(second_->port()), admin(server_->port());
+  Expect(listener, "PSUBSCRIBE *", "*3\r\n$10\r\npsubscribe\r\n$1\r\n*\r\n:1\r\n");
+  Expect(admin, "PUBSUB CHANNELS", "*0\r\n");
+  Expect(admin, "PUBSUB NUMSUB \"client requests\"", "*2\r\n$15\r\nclient requests\r\n:0\r\n");
+  admin.Send("CLIENT LIST TYPE pubsub\r\n");
+  EXPECT_THAT(admin.ReadBulk(), ::testing::HasSubstr(" psub=1 "));
+
+  const std::string kill_all =
+      "proxy id\x01" + EncodeClientRequest({ClientRequest::Verb::kKill, {}});
+  const std::string rest =
+      fmt::format("$15\r\nclient requests\r\n${}\r\n{}\r\n", kill_all.size(), kill_all);
+  admin.Send("*3\r\n$8\r\nSPUBLISH\r\n" + rest + "*3\r\n$7\r\nPUBLISH\r\n" + rest);
+  EXPECT_EQ(admin.Read(8), ":0\r\n:1\r\n");
+  const std::string first_message = "*4\r\n$8\r\npmessage\r\n$1\r\n*\r\n" + rest;
+  EXPECT_EQ(listener.Read(first_message.size()), first_message);
+  Expect(admin, "CLIENT KILL TYPE pubsub", ":1\r\n");
+  EXPECT_EQ(listener.ReadAll(), "");
 }
 
 TEST_F(PubsubTest, ASubscriberInResp2MayDoLittleElse) {

@@ -13,7 +13,6 @@
 namespace kdb::proxy {
 namespace {
 
-constexpr int kClientCounterBits = 32;
 constexpr uint64_t kProxyNumbers = (1 << 21) - 1024;  // leaves room for counters that overflow
 constexpr std::string_view kMailboxPrefix = "clients of ";
 constexpr std::chrono::milliseconds kResendPause{500};
