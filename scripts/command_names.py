@@ -22,7 +22,7 @@ REMAINING = {
     "pkg/proxy/hot_keys/key_probe.cc": 1,
     "pkg/proxy/push/counted_zadd.cc": 1,
     "pkg/proxy/push/subscriber.cc": 1,
-    "pkg/proxy/session/session.cc": 3,
+    "pkg/proxy/session/session.cc": 2,
     "pkg/proxy/session/session_diagnostics.cc": 3,
     "pkg/proxy/session/session_pubsub.cc": 3,
     "pkg/proxy/session/session_transaction.cc": 3,

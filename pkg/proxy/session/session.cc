@@ -25,15 +25,9 @@ bool IsHttp(std::string_view name) {
 // These commands run alone, so that they see the counts of exactly the commands before them.
 bool UsesCounts(const redis::Command& command) { return command.is(redis::kUsesCounts); }
 
-bool AsksOtherProxies(const redis::Command& command) {
-  return command.name == "client|list" || command.name == "client|kill" ||
-         command.name == "client|unblock";
-}
-
 // The client's next command waits for the reply to these.
 bool RunsAlone(const redis::Command& command) {
-  return UsesCounts(command) || AsksOtherProxies(command) || command.is(redis::kChangesUsers) ||
-         command.name == "config|set";
+  return UsesCounts(command) || (command.flags & redis::kAdmin) != 0;
 }
 
 bool RunsInProxy(const redis::Command& command) {

@@ -35,13 +35,13 @@ constexpr Command kClientSubcommands[] = {
         .Doc("2.4.0",
              "ip:port | [ID client-id] [TYPE NORMAL | MASTER | REPLICA | PUBSUB] [USER username] "
              "[ADDR ip:port] [LADDR ip:port] [SKIPME YES | NO] [MAXAGE seconds]",
-             "Closes connections of this proxy", "O(N) with N the number of connections"),
+             "Closes connections at any proxy", "O(N) with N the number of connections"),
     kConnection.Other("client|list", -2)
         .Level(kFirstLevel)
         .Flags(kAdmin | kNoScript | kLoading | kStale)
         .Tips("nondeterministic_output")
         .Doc("2.4.0", "[TYPE NORMAL | MASTER | REPLICA | PUBSUB] [ID client-id [client-id ...]]",
-             "Describes the connections of this proxy", "O(N) with N the number of connections"),
+             "Describes the connections of all proxies", "O(N) with N the number of connections"),
     kConnection.Other("client|no-evict", 3)
         .Level(kFirstLevel)
         .Flags(kAdmin | kNoScript | kLoading | kStale)
@@ -83,7 +83,7 @@ constexpr Command kClientSubcommands[] = {
         .Level(kMoveLevel)
         .Flags(kAdmin | kNoScript | kLoading | kStale)
         .Doc("5.0.0", "client-id [TIMEOUT | ERROR]",
-             "Ends the blocking command of a client of this proxy"),
+             "Ends the blocking command of a client at any proxy"),
     kConnection.Other("client|unpause", 2)
         .Level(kMoveLevel)
         .Flags(kAdmin | kNoScript | kLoading | kStale)
