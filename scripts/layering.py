@@ -72,7 +72,7 @@ ALLOWED = {
 
 # Only tests may include these folders. They run rounds and pops against real states, and backups and rescues against the servers' code.
 ALLOWED_IN_TESTS = {"pkg/blocking": ["pkg/kv", "pkg/wire", "proto"],
-                    "pkg/rounds": ["pkg/kv", "pkg/resp", "pkg/storage", "proto"], "pkg/backup": ["pkg/meta", "pkg/server"]}
+                    "pkg/rounds": ["pkg/exec", "pkg/kv", "pkg/resp", "pkg/storage", "proto"], "pkg/backup": ["pkg/meta", "pkg/server"]}
 
 # Libraries that only some folders may know. An <include> that starts so is an error elsewhere.
 CONFINED = {

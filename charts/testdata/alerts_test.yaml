@@ -559,7 +559,7 @@ tests:
           - exp_labels: {severity: critical, pod: stuck}
             exp_annotations:
               summary: The group that stuck leads has keys locked by a stuck cross-shard transaction.
-              description: Commands on these slots time out. Check that the other groups have leaders.
+              description: Commands on these keys time out. Check that the other groups have leaders.
               runbook_url: docs/alerts.md#kdbloanstuck
 
   - name: holds on expiry
