@@ -38,5 +38,6 @@ python_test(e2e.bench_collections collection_test)
 python_test(e2e.bench_parts parts_test)
 python_test(e2e.bench_page page_test)
 python_test(e2e.bench_disks disks_test)
-set_tests_properties(e2e.bench e2e.bench_disks e2e.bench_collections e2e.bench_parts e2e.bench_page
+python_test(e2e.bench_scale_out scale_out_test)
+set_tests_properties(e2e.bench e2e.bench_scale_out e2e.bench_disks e2e.bench_collections e2e.bench_parts e2e.bench_page
   PROPERTIES LABELS tools TIMEOUT ${KDB_TEST_SECONDS})

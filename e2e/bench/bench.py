@@ -1,9 +1,9 @@
 """`make bench`: ERaftKDB beside Redis, etcd and Kvrocks, on one machine, in one run. See --help.
 
-The parts speed, standalone, slow_syncs, slow_reads, small_memory and footprint take under 30 minutes. The others run only with --only,
-and take over two hours in all. Some points of speed run only with --only, --points or --aims.
+The parts speed, standalone, slow_syncs, slow_reads, small_memory, footprint and scale_out take about half an hour. The others run only
+with --only, and take over two hours in all. Some points of speed run only with --only, --points or --aims.
 With --only, speed includes the long section `collections`, and scale includes `snapshot`. --only also takes these two alone.
-Where no memory cgroup can be made, small_memory is left out, unless --only names it.
+Where no cgroup can be made, small_memory and scale_out are left out, unless --only names them.
 The summary is saved after each point or part.
 
 Exit code: 0; 1 when something could not be measured; 2 when --check is given and a must is missed.
@@ -30,7 +30,7 @@ sys.dont_write_bytecode = True  # no __pycache__ beside the sources
 
 from e2e import harness
 from e2e.bench import (collection_report, collection_speed, crossing, crossing_report, disk, disk_parts, footprint, growth, growth_report,
-                       huge, move, points, report, scale, speed)
+                       huge, move, points, report, scale, scale_out, scale_out_report, speed)
 from e2e.bench.clients import NotMeasured
 from e2e.bench.systems import BASELINE_OFFSET, ETCD_OFFSET, KVROCKS_OFFSET, REDIS_OFFSET, Etcd, Kdb, Kvrocks, PatientKdb, Redis, RedisCluster
 from e2e.harness.cluster import Failure, free_ports
@@ -42,10 +42,10 @@ VALID_SECONDS, VALID_REPEATS = 2, 3
 QUICK_SECONDS, QUICK_KEYS = 1, 100_000
 SNAPSHOT_MIB, QUICK_SNAPSHOT_MIB = 2048, 256
 # kdbctl demo takes 70 ports, and 20 more for each further group.
-PORTS = max(70 + 20 * (max(*move.GROUPS, *crossing.QUEUE_GROUPS) - 1), 2 * growth.PORTS_PER_BUILD)
-USUAL_PARTS = ("speed", "standalone", "slow_syncs", "slow_reads", "small_memory", "footprint")
+PORTS = max(70 + 20 * (max(*move.GROUPS, *crossing.QUEUE_GROUPS) - 1), 2 * growth.PORTS_PER_BUILD, 2 * scale_out.PORTS_PER_BUILD)
+USUAL_PARTS = ("speed", "standalone", "slow_syncs", "slow_reads", "small_memory", "footprint", "scale_out")
 DISK_PARTS = ("standalone", "slow_syncs", "slow_reads", "small_memory", "compactions", "operations")
-PARTS = ("speed", "growth", "footprint", "scale", "move", "crossing", "huge", *DISK_PARTS)
+PARTS = ("speed", "growth", "footprint", "scale", "move", "crossing", "scale_out", "huge", *DISK_PARTS)
 # A part that --only names also runs its long section. A section can be named alone, and has its own key in the summary.
 SECTIONS = {"speed": "collections", "scale": "snapshot"}
 
@@ -121,7 +121,8 @@ def parse_options(argv=None):
                         help=f"in a large collection ({collection_speed.ELEMENTS:,}); growth and huge also use {huge.FACTOR} times as many")
     parser.add_argument("--pops", type=_at_least(10_000), help=f"that age a queue ({collection_speed.POPS:,})")
     parser.add_argument("--seconds", type=_at_least(1), help=f"for each point of speed, standalone, the slow disks and growth ({VALID_SECONDS}), "
-                                                             f"crossing ({crossing.SECONDS}) and collections ({collection_speed.SECONDS})")
+                                                             f"crossing ({crossing.SECONDS}), scale_out ({scale_out.SECONDS}) "
+                                                             f"and collections ({collection_speed.SECONDS})")
     parser.add_argument("--rounds", type=_at_least(1), help=f"repeats of each point ({VALID_REPEATS})")
     parser.add_argument("--systems", type=_systems, default=disk_parts.SYSTEMS,
                         help=f"some of {','.join(disk_parts.SYSTEMS)}, for the parts {', '.join(DISK_PARTS)}")
@@ -180,6 +181,7 @@ def _require(options):
                 for name in ("kdbctl", "kdb-kv", "kdb-meta", "kdb-proxy")]
     needs = {"speed": ("e2e/bench/grpc_put_bench", "e2e/bench/resp_group_bench"), "growth": ("e2e/bench/resp_group_bench", "bin/kdb-sim"),
              "move": ("e2e/bench/resp_move_bench",), "crossing": ("e2e/bench/resp_group_bench", "bin/kdb-backup"),
+             "scale_out": ("e2e/bench/resp_group_bench",),
              "slow_syncs": ("e2e/bench/resp_group_bench", LIBRARY), "slow_reads": ("e2e/bench/resp_group_bench", LIBRARY),
              "small_memory": ("e2e/bench/resp_mix_bench",), "compactions": ("e2e/bench/resp_mix_bench",),
              "operations": ("e2e/bench/resp_move_bench", "bin/kdb-backup")}
@@ -296,6 +298,13 @@ def _crossing(options, about):
     yield bench.measure(options.points)
 
 
+def _scale_out(options, about):
+    builds = {"kdb": options.build} | ({speed.BASELINE: options.baseline} if options.baseline else {})
+    bench = scale_out.Bench(builds, options.dir / "scale-out", options.port, options.build / "e2e/bench/resp_group_bench",
+                            seconds=options.seconds or scale_out.SECONDS, repeats=about["rounds"], say=say)
+    return bench.measure(options.points, named="scale_out" in options.named_parts)
+
+
 def _collections(options, _):
     peers = ("redis", "kvrocks") if options.has_kvrocks else ("redis",)
     systems = [Kdb(options.dir / "kdb-collections", options.port, options.build), *(_peer(options, name) for name in peers)]
@@ -313,7 +322,8 @@ def _disk_part(name):
 
 # Each part yields figures and failures, as often as it has some.
 _MEASURE = {"speed": _speed, "growth": _growth, "footprint": _footprint, "snapshot": _snapshot, "scale": _scale, "move": _move,
-            "crossing": _crossing, "collections": _collections, "huge": _huge, **{name: _disk_part(name) for name in DISK_PARTS}}
+            "crossing": _crossing, "scale_out": _scale_out, "collections": _collections, "huge": _huge,
+            **{name: _disk_part(name) for name in DISK_PARTS}}
 
 
 def _save(directory, summary, begun):
@@ -325,7 +335,7 @@ def _save(directory, summary, begun):
             single |= figures_of(summary[part])
     further = (growth_report.targets(summary["growth"]) + crossing_report.targets(summary["crossing"])
                + collection_report.targets(summary["collections"]) + collection_report.huge_targets(summary["huge"])
-               + report.disk_aims(summary))
+               + scale_out_report.targets(summary["scale_out"]) + report.disk_aims(summary))
     rows = report.compare(summary["speed"])
     summary["verdicts"] = report.verdicts(rows, single, further)
     _replace(directory / "summary.json", json.dumps(summary, indent=2) + "\n")

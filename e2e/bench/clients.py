@@ -87,13 +87,15 @@ class RedisBenchmark:
             requests = min(requests * 4, int(result["ops_per_s"] * 1.2) + 1000)
 
 
-def group_run(binary, port, commands, counted, connections, seconds, rate=0, *, warm_up_s=0.5, keys=KEYS, limit=0, refuse_empty=False):
+def group_run(binary, port, commands, counted, connections, seconds, rate=0, *, warm_up_s=0.5, keys=KEYS, limit=0, refuse_empty=False,
+              depth=1):
     """Clients that send `commands` at once, which stand for `counted` operations. See resp_group_bench --help.
 
     Each run has its own seed. With the same one, it would write what the last run has written already."""
-    options = {"port": port, "connections": connections, "keys": keys, "duration-ms": int(seconds * 1000), "counted": counted, "rate": rate,
+    options = {"port": port, "connections": connections, "keys": keys, "duration-ms": int(seconds * 1000), "counted": counted,
                "warmup-ms": int(warm_up_s * 1000), "limit": limit, "seed": random.getrandbits(32)}
     flags = [f"--{name}={value}" for name, value in options.items()] + ["--refuse-empty"] * refuse_empty
+    flags += [f"--rate={rate}"] * (rate > 0) + [f"--depth={depth}"] * (depth > 1)  # the client refuses both together
     return json.loads(_run([str(binary), *flags, *commands]).stdout)
 
 

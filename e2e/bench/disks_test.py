@@ -91,9 +91,9 @@ class CgroupTest(unittest.TestCase):
 
     def test_the_own_group_of_each_version(self) -> None:
         for groups, path, version in (("4:memory:/box/a\n0::/b\n", "/cg/memory/a", 1), ("0::/b\n", "/cg/unified/b", 2)):
-            self.assertEqual(cgroup.own_group(groups, self.MOUNTS), cgroup.MemoryGroup(pathlib.Path(path), version))
+            self.assertEqual(cgroup.own_group(groups, self.MOUNTS, "memory"), (pathlib.Path(path), version))
         with self.assertRaisesRegex(cgroup.Unavailable, "not mounted"):
-            cgroup.own_group("4:memory:/elsewhere\n", self.MOUNTS)
+            cgroup.own_group("4:memory:/elsewhere\n", self.MOUNTS, "memory")
 
     def test_the_files_of_version_2(self) -> None:
         self.write({"memory.swap.max": "max", "memory.stat": "anon 7\nfile 9\n", "memory.events": "oom 3\noom_kill 1\n"})

@@ -12,7 +12,7 @@ import sys
 
 sys.dont_write_bytecode = True  # no __pycache__ beside the sources
 
-from e2e.bench import chart, disk_report, footprint, growth_report, mixed_report, report
+from e2e.bench import chart, disk_report, footprint, growth_report, mixed_report, report, scale_out_report
 from e2e.bench.tables import number, table, times
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -121,7 +121,7 @@ def blocks(summary):
     about = summary["about"]
     if about["quick"] or about["rounds"] < REPEATS or not about["all_points"]:
         raise Unfit(f"the page takes only runs of {REPEATS} repeats or more, without --quick, --points, --aims or --systems")
-    summary = summary | {part: {} for part in ("speed", "growth", "footprint", "small_memory", *disk_report.PARTS)
+    summary = summary | {part: {} for part in ("speed", "growth", "footprint", "small_memory", "scale_out", *disk_report.PARTS)
                          if part not in summary["finished"]}
     rows = _rows(summary)
     redis, etcd = _beside(rows, "redis"), _beside(rows, "etcd")
@@ -130,7 +130,9 @@ def blocks(summary):
             (PAGE, "kv-api"): etcd and _kv_api(etcd), (PAGE, "growth"): summary["growth"] and _growth(summary["growth"]),
             (PAGE, "footprint"): _footprint(summary["footprint"]) if has_footprint else None, (README, "headline"): _headline(about, rows),
             **{(PAGE, part): disk_report.page_lines(part, _complete(summary[part])) for part in disk_report.PARTS},
-            (PAGE, "small_memory"): mixed_report.page_lines(summary["small_memory"])}
+            (PAGE, "small_memory"): mixed_report.page_lines(summary["small_memory"]),
+            (PAGE, "scale_out"): scale_out_report.page_lines(summary["scale_out"]),
+            (README, "scale_out_headline"): scale_out_report.headline(summary["scale_out"])}
 
 
 def with_block(text, name, lines):

@@ -6,7 +6,7 @@ import tempfile
 import unittest
 from xml.etree import ElementTree
 
-from e2e.bench import chart, growth_report, page, report
+from e2e.bench import chart, growth_report, page, report, scale_out_test
 
 SVG = "{http://www.w3.org/2000/svg}"
 
@@ -59,7 +59,8 @@ def made_up():
         "slow_reads": {"cold GET c=50": {"kvrocks": cold(40, 40, 40, in_flight=5), "kdb": cold(80, 70, 90, in_flight=20),
                                          "baseline": cold(10, 10, 10, in_flight=1)}},
         "small_memory": {"kdb": mixed_run(150, 20, 400), "kvrocks": mixed_run(10, 20, 200)},
-        "snapshot": {}, "not_measured": [], "finished": ["speed", "growth", "footprint", "standalone", "slow_syncs", "slow_reads", "small_memory"]}
+        "scale_out": scale_out_test.made_up(), "snapshot": {}, "not_measured": [],
+        "finished": ["speed", "growth", "footprint", "standalone", "slow_syncs", "slow_reads", "small_memory", "scale_out"]}
 
 
 class SummaryTest(unittest.TestCase):
@@ -113,6 +114,12 @@ class PageTest(unittest.TestCase):
                     "| push to blocked pop | 200 (400) | 1.7 (1) | 9 (2.5) | 1.1 | 100 (500) |", "| ERaftKDB | 200 | 8 | 8 | 50 |"):
             self.assertIn(row, self.files()[0])
 
+    def test_both_pages_show_scale_out(self):
+        page.refresh(self.root, self.summary)
+        manual, _, readme = self.files()
+        self.assertIn("| SET | 100 | 2.00x | 4.70x |", manual)
+        self.assertIn("by 4.7 for SET, 1.2 for MSET of 10.", readme)
+
     def test_failed_runs_keep_their_blocks(self):
         self.summary["small_memory"]["kdb"]["kills"] = 1
         self.summary["slow_reads"]["cold GET c=50"]["kdb"].pop()
@@ -147,7 +154,7 @@ class PageTest(unittest.TestCase):
         before = self.files()
         kept = page.refresh(self.root, self.summary | {"finished": []})
         self.assertEqual(kept, ["machine", "rates", "kv-api", "growth", "footprint", "headline", "standalone", "slow_syncs", "slow_reads",
-                                "small_memory"])
+                                "small_memory", "scale_out", "scale_out_headline"])
         self.assertEqual(self.files(), before)
 
 

@@ -28,14 +28,14 @@ class ChoiceTest(unittest.TestCase):
 
     def test_long_parts_run_only_on_request(self):
         parts = [bench.parse_options(argv).only for argv in ([], ["--aims"], ["--only", "huge,move"])]
-        self.assertEqual(parts, [("speed", "standalone", "slow_syncs", "slow_reads", "small_memory", "footprint"),
+        self.assertEqual(parts, [("speed", "standalone", "slow_syncs", "slow_reads", "small_memory", "footprint", "scale_out"),
                                  ("speed", "growth"), ("huge", "move")])
 
     def test_a_named_part_includes_its_section(self):
         for arguments, expected in (("speed", "speed collections"), ("scale", "scale snapshot"), ("scale,snapshot", "scale snapshot"),
                                     ("collections", "collections"), ("snapshot", "snapshot"),
                                     ("speed --aims", "speed"), ("speed --points HSET", "speed"),
-                                    ("all", "speed collections growth footprint scale snapshot move crossing huge "
+                                    ("all", "speed collections growth footprint scale snapshot move crossing scale_out huge "
                                             "standalone slow_syncs slow_reads small_memory compactions operations")):
             self.assertEqual(" ".join(bench.parse_options(["--only", *arguments.split()]).only), expected)
 

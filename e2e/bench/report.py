@@ -2,7 +2,7 @@
 
 import statistics
 
-from e2e.bench import collection_report, crossing_report, disk_report, growth_report, mixed_report, move, points, scale
+from e2e.bench import collection_report, crossing_report, disk_report, growth_report, mixed_report, move, points, scale, scale_out_report
 from e2e.bench.tables import Target, leader_us, number, table, times
 
 # Point title -> bounds of ERaftKDB's ops/s over the other system's.
@@ -298,6 +298,8 @@ def markdown(summary, rows):
         lines += move_lines(summary["move"])
     if summary.get("crossing"):
         lines += crossing_report.lines(summary["crossing"])
+    if summary.get("scale_out"):
+        lines += scale_out_report.lines(summary["scale_out"])
     for part, tables, targets in (("collections", collection_report.lines, collection_report.targets),
                                   ("huge", collection_report.huge_lines, collection_report.huge_targets)):
         if figures := summary.get(part):

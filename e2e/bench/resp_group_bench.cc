@@ -11,9 +11,11 @@
 #include <asio/steady_timer.hpp>
 #include <asio/write.hpp>
 #include <chrono>
+#include <deque>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "e2e/bench/resp_request.h"
@@ -28,6 +30,7 @@ using Clock = std::chrono::steady_clock;
 struct Options {
   std::vector<uint16_t> ports;
   int connections = 50;
+  int depth = 1;  // groups in flight on each connection
   int keys = 100'000;
   int duration_ms = 10'000;
   int warmup_ms = 500;
@@ -71,7 +74,7 @@ class Connection {
   // replies are late.
   void Start(Clock::time_point first) {
     due_ = first;
-    Next();
+    for (int i = 0; i < options_.depth; ++i) Next();
   }
 
  private:
@@ -90,10 +93,9 @@ class Connection {
 
   void Send() {
     const std::string& request = requests_.Next();
-    missing_ = options_.commands.size();
-    sent_ = Clock::now();
+    sent_.push_back(Clock::now());
     asio::write(socket_, asio::buffer(request));
-    Read();
+    if (!std::exchange(reading_, true)) Read();
   }
 
   void Read() {
@@ -106,7 +108,7 @@ class Connection {
 
   void TakeReplies() {
     size_t used = 0;
-    while (missing_ > 0) {
+    while (!sent_.empty()) {
       const std::string_view rest = std::string_view(input_).substr(used);
       const size_t length = resp::ReplyLength(rest).value_or(0);
       if (length == 0) break;
@@ -115,16 +117,23 @@ class Connection {
         return Fail("a command found nothing");
       }
       used += length;
-      --missing_;
+      if (++replies_ == options_.commands.size()) EndGroup();
     }
     input_.erase(0, used);
-    if (missing_ > 0) return Read();
+    reading_ = !sent_.empty();
+    if (reading_) Read();
+  }
+
+  void EndGroup() {
     const Clock::time_point now = Clock::now();
     results_.last_reply = now;
     if (now >= results_.begin && now < results_.end) {
-      const auto latency = std::chrono::duration_cast<std::chrono::microseconds>(now - sent_);
+      const auto latency =
+          std::chrono::duration_cast<std::chrono::microseconds>(now - sent_.front());
       results_.latencies_us.push_back(static_cast<uint32_t>(latency.count()));
     }
+    sent_.pop_front();
+    replies_ = 0;
     Next();
   }
 
@@ -138,8 +147,9 @@ class Connection {
   Clock::time_point due_;
   std::array<char, 16 << 10> space_{};
   std::string input_;
-  size_t missing_ = 0;  // replies
-  Clock::time_point sent_;
+  std::deque<Clock::time_point> sent_;  // of the groups in flight
+  size_t replies_ = 0;                  // to the oldest of them
+  bool reading_ = false;
 };
 
 nlohmann::json Summary(const Options& options, Results& results) {
@@ -200,8 +210,11 @@ int main(int argc, char** argv) {
       ->required();
   app.add_option("--rate", options.rate, "Groups per second in all; 0: no limit")
       ->check(CLI::NonNegativeNumber);
-  app.add_option("--connections", options.connections, "One group in flight on each")
+  app.add_option("--connections", options.connections, "Each keeps --depth groups in flight")
       ->check(CLI::Range(1, 10'000));
+  app.add_option("--depth", options.depth, "Above 1, a connection acts as several callers")
+      ->check(CLI::Range(1, 1000))
+      ->excludes("--rate");
   app.add_option("--keys", options.keys, "Distinct keys")->check(CLI::PositiveNumber);
   app.add_option("--duration-ms", options.duration_ms, "Time during which groups count")
       ->check(CLI::PositiveNumber);

@@ -46,13 +46,14 @@ RequestMaker::RequestMaker(std::span<const std::string> commands, uint64_t keys,
 }
 
 void RequestMaker::AddWord(const std::string& word) {
-  static constexpr std::array<std::pair<std::string_view, Placeholder>, 6> kNames = {
+  static constexpr std::array<std::pair<std::string_view, Placeholder>, 7> kNames = {
       {{"@key", Placeholder::kKey},
        {"@low", Placeholder::kLow},
        {"@high", Placeholder::kHigh},
        {"@member", Placeholder::kMember},
        {"@number", Placeholder::kNumber},
-       {"@next", Placeholder::kNext}}};
+       {"@next", Placeholder::kNext},
+       {"@same", Placeholder::kSame}}};
   for (const auto& [name, placeholder] : kNames) {
     const size_t at = word.find(name);
     if (at == word.npos) continue;
@@ -69,7 +70,7 @@ const std::string& RequestMaker::Next() {
   request_.clear();
   for (const Piece& piece : pieces_) {
     request_ += piece.encoded;
-    word_ = piece.prefix;
+    if (piece.placeholder != Placeholder::kSame) word_ = piece.prefix;
     Draw(piece.placeholder, &word_);
     word_ += piece.suffix;
     AppendBulk(word_, &request_);
@@ -90,6 +91,8 @@ void RequestMaker::Draw(Placeholder placeholder, std::string* word) {
       return AppendNumber(random_() % keys_, 0, word);
     case Placeholder::kNext:
       return AppendNumber(++counter_, 0, word);
+    case Placeholder::kSame:
+      return;
   }
 }
 

@@ -13,7 +13,7 @@ namespace kdb::bench {
 inline constexpr char kPlaceholderHelp[] =
     "@key: a random key of 16 bytes. @low: one in slots 0-511. @high: one in the other slots. "
     "@member: a random member of 13 bytes. @number: a random number below --keys. "
-    "@next: 1, 2, 3 and so on";
+    "@next: 1, 2, 3 and so on. @same: the last word with a placeholder, again";
 
 // Not thread-safe.
 class RequestMaker {
@@ -26,7 +26,7 @@ class RequestMaker {
   const std::string& Next();
 
  private:
-  enum class Placeholder { kKey, kLow, kHigh, kMember, kNumber, kNext };
+  enum class Placeholder { kKey, kLow, kHigh, kMember, kNumber, kNext, kSame };
 
   // A word with a placeholder, and the encoded text before that word.
   struct Piece {
