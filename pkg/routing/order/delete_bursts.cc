@@ -11,7 +11,7 @@
 namespace kdb::routing {
 namespace {
 
-constexpr size_t kMaxBurstMembers = 512;
+constexpr size_t kMaxBurstMembers = 1000;  // as many keys as a round takes
 constexpr size_t kMaxSearchedOps = 4 * kMaxBurstMembers;
 // A round sends a value through two logs, which costs more than a turn if the value is large.
 constexpr size_t kMaxMemberBytes = 64 << 10;
