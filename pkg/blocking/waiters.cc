@@ -268,7 +268,8 @@ void Waiters::SettleLocked() {
   }
   Clock::Duration due = std::min(queues_.next_due(), tries_.next_stall());
   if (!deadlines_.empty()) due = std::min(due, deadlines_.begin()->first);
-  if (due >= armed_) return;
+  // A timer that is overdue already must stay, or each task would replace it before it fires.
+  if (std::max(due, now) >= armed_) return;
   armed_ = std::clamp<Clock::Duration>(due, now, now + kLongestTimer);
   auto fire = [this, at = armed_]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
     if (armed_ == at) OnTimeLocked();

@@ -33,6 +33,24 @@ TEST_F(WaitersTest, TriesAgainWhenItsKeyIsRegisteredAndThenOnlyOnASignal) {
   EXPECT_THAT(replies_, ElementsAre(Pair(1, kJob)));
 }
 
+TEST_F(WaitersTest, ADeadlineThatPassesDuringOtherWorkStillEndsItsClient) {
+  using std::chrono::milliseconds;
+  const std::vector<std::string_view> args = {"blpop", "q", "1"};
+  waiters_.Block(
+      1, std::make_shared<Request>(*redis::FindCommand("blpop"), args, resp::Version::kResp2),
+      [this](const std::string&, Clock::Duration) { clock_.now += milliseconds(5); });
+  executor_.RunReady();
+  Sleep(2, "blpop q 1.002");
+  Pass(seconds(1));
+  clock_.now += milliseconds(1);
+  Block(3, "blpop other 0");
+  for (int task = 0; task < 20 && executor_.timers() > 0; ++task) {
+    clock_.now += milliseconds(1);
+    executor_.FireTimer();
+  }
+  EXPECT_THAT(replies_, ElementsAre(Pair(2, kNull)));
+}
+
 TEST_F(WaitersTest, TheOldestGoFirstInBatchesThatDouble) {
   for (uint64_t client = 1; client <= 9; ++client)
     Sleep(client, "blpop q " + std::to_string(client));
