@@ -45,6 +45,10 @@ bool KeyQueue::Detains(Seat seat, Clock::Duration now) {
   return true;
 }
 
+bool KeyQueue::YieldsToRivals(Seat seat, Clock::Duration now) const {
+  return ready_ && !seat->client->gave_way && rivals_.Precede(seat->client->claim, now);
+}
+
 bool KeyQueue::WouldPass(Seat seat, Clock::Duration now) const {
   const Contender& client = *seat->client;
   if (client.gave_way) return false;

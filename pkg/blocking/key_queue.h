@@ -76,6 +76,8 @@ class KeyQueue {
   void Leave(Seat seat);
   // Whether a newcomer must let older clients go first. If so, Decide starts its try later.
   bool Detains(Seat seat, Clock::Duration now);
+  // Whether an element of this key would be for an older client of another proxy.
+  bool YieldsToRivals(Seat seat, Clock::Duration now) const;
 
   // --- Elements.
   void OnSignal(Clock::Duration now);

@@ -19,6 +19,16 @@ bool TriesAllKeysAtOnce(const redis::Command& command) {
   return redis::ReadsStreams(command) || command.timeout_at == 0;
 }
 
+// A key whose elements are for rivals gets a probe of its own. If the client waited for the rivals
+// instead, a backlog at its other keys would drain by one element in kYieldFor.
+bool ProbesApart(const Waiter& waiter, size_t key, Clock::Duration now) {
+  if (waiter.places.size() < 2) return false;
+  const auto place = std::ranges::lower_bound(waiter.places, key, {}, &Place::key);
+  return place != waiter.places.end() && place->key == key &&
+         place->state().YieldsToRivals(place->seat, now) &&
+         !TriesAllKeysAtOnce(waiter.request->command()) && HasProbe(*waiter.request);
+}
+
 // Groups that are still being upgraded run no op together. A slot migration can also make a
 // cross-shard transaction of a blocking pop's try, and that fails if the groups' clocks differ.
 bool RefusesKeysTogether(const redis::Command& command, routing::ReplyKind kind) {
@@ -41,7 +51,9 @@ void Tries::Admit(Waiter& waiter) {
   const Clock::Duration now = clock_.Monotonic();
   for (const Place& place : waiter.places) {
     if (stalls_.BeginsHealthy(*waiter.request, place.key)) continue;
-    if (place.state().Detains(place.seat, now)) return queues_.Touch(*place.queue);
+    if (place.state().Detains(place.seat, now) && !ProbesApart(waiter, place.key, now)) {
+      return queues_.Touch(*place.queue);
+    }
   }
   if (!AwaitsRecheck(waiter, sender_.shards)) Start(waiter);
 }
@@ -104,7 +116,11 @@ void Tries::Send(Waiter& waiter) {
   attempt.group = request.OwnerOf(sender_.shards, attempt.first);
   if (!attempt.key_by_key) {
     if (TriesAllKeysAtOnce(request.command())) last = request.keys();
-    while (last < request.keys() && request.OwnerOf(sender_.shards, last) == attempt.group) ++last;
+    const Clock::Duration now = clock_.Monotonic();
+    while (last < request.keys() && request.OwnerOf(sender_.shards, last) == attempt.group &&
+           !ProbesApart(waiter, last - 1, now) && !ProbesApart(waiter, last, now)) {
+      ++last;
+    }
   }
   BeginsWithProbe(waiter) ? SendProbe(waiter) : SendPop(waiter);
 }
@@ -112,6 +128,7 @@ void Tries::Send(Waiter& waiter) {
 bool Tries::BeginsWithProbe(const Waiter& waiter) const {
   if (waiter.places.empty() || waiter.current->key_by_key) return false;
   const Clock::Duration now = clock_.Monotonic();
+  if (ProbesApart(waiter, waiter.current->first, now)) return true;
   for (const Place& place : TriedPlaces(waiter)) {
     if (!place.state().ExpectsNothing(place.seat, now)) return false;
   }

@@ -189,6 +189,28 @@ TEST(Shares, AProxyThatNeverFindsTheKeyEmptyLearnsOfTheClientThatItPasses) {
   EXPECT_EQ(workers.total(), 1);
 }
 
+TEST(Shares, RivalsAtOneKeyDoNotSlowTheBacklogOfAnother) {
+  const std::string hot = KeyAt(2, "jobs"), backlog = KeyAt(2, "backlog");
+  for (const bool hot_first : {false, true}) {
+    Workers workers(1, {{}, {}}, {0, 0, 0, 0});
+    Proxy& other = workers.cluster.proxies[1];
+    other.Block(9, {"brpop", hot, "0.05"}, [](const std::string&) {});
+    workers.cluster.loop.RunFor(milliseconds(100));
+    for (int job = 0; job < 500; ++job) workers.cluster.Inspect({"lpush", backlog, "job"});
+    int taken = 0;
+    std::function<void()> take = [&] {
+      other.Block(9, {"brpop", hot_first ? hot : backlog, hot_first ? backlog : hot, "0"},
+                  [&](const std::string&) {
+                    if (++taken < 500) take();
+                  });
+    };
+    take();
+    workers.Produce(100, milliseconds(10));
+    EXPECT_GT(taken, 75) << "a wait for each pop would allow 50; hot first: " << hot_first;
+    EXPECT_GT(workers.total(), 80) << hot_first;
+  }
+}
+
 TEST(Shares, OneProxyNeedsOneEntryAndOneCommitForAJob) {
   Workers workers(1, {{}}, {0, 0, 0});
   const uint64_t entries = workers.cluster.groups[1].entries();
