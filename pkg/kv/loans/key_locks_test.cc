@@ -144,6 +144,15 @@ TEST_F(KeyLockTest, AStuckKeyDoesNotBarItsNeighbors) {
   EXPECT_TRUE(MayLock("DEL {a}k", kYoung));
 }
 
+TEST_F(KeyLockTest, VeryManyStuckKeysBarNoNeighborEither) {
+  std::string line = "SUNIONSTORE";
+  for (size_t i = 0; i <= Ledger::kMaxClaimedKeys; ++i) line += fmt::format(" {{a}}{}", i);
+  Locking(line);
+  a_.log.now_ms += Ledger::kStuckMs;
+  EXPECT_FALSE(MayLock(line, kOld, /*waits=*/true));
+  EXPECT_TRUE(MayLock("DEL {a}other", kYoung));
+}
+
 TEST_F(KeyLockTest, CountsMerge) {
   a_.Run("MSET {a}1 v {a}2 v {a}3 v");
   TestRound& deletes = Locking("DEL {a}1 {a}2");

@@ -267,11 +267,13 @@ void Ledger::Claim(const wire::Claimant& claimant, const exec::SlotSet& slots,
   for (const auto& [_, loan] : book_.loans) {
     if (now_ms - loan.since_ms >= kStuckMs) stuck.Add(loan.keys.Where(is_wanted));
   }
-  const exec::SlotSet wanted_slots = stuck.empty() ? slots : exec::SlotSet();
-  const shard::KeySet& wanted_keys = stuck.empty() ? keys : stuck;
-  wanted_keys.size() <= kMaxClaimedKeys
-      ? claims_.Add(claimant, wanted_slots, wanted_keys, now_ms, writer)
-      : claims_.Add(claimant, wanted_slots | wanted_keys.slots(), {}, now_ms, writer);
+  if (!stuck.empty()) {
+    size_t taken = 0;
+    stuck = stuck.Where([&taken](shard::KeyId) { return ++taken <= kMaxClaimedKeys; });
+    return claims_.Add(claimant, {}, stuck, now_ms, writer);
+  }
+  keys.size() <= kMaxClaimedKeys ? claims_.Add(claimant, slots, keys, now_ms, writer)
+                                 : claims_.Add(claimant, slots | keys.slots(), {}, now_ms, writer);
 }
 
 void Ledger::WriteChanged(storage::WriteBatch& batch) {
