@@ -265,6 +265,12 @@ bool User::AllowsChannel(std::string_view name, bool is_pattern) const {
   });
 }
 
+bool User::AllowsDatabase(uint8_t database) const {
+  return std::ranges::any_of(selectors_, [database](const Selector& selector) {
+    return selector.databases().Allows(database);
+  });
+}
+
 bool User::MayGetAllWith(std::string_view prefix) const {
   const std::string_view args[] = {"get", ""};
   return std::ranges::any_of(selectors_, [&](const Selector& selector) {

@@ -64,6 +64,7 @@ class User {
   std::string_view CheckSortPatterns(const redis::Command& command, Args args, uint8_t database,
                                      CheckBudget& budget) const;
   bool AllowsChannel(std::string_view name, bool is_pattern) const;
+  bool AllowsDatabase(uint8_t database) const;
   // Whether it may GET all keys of database 0 that begin with `prefix`.
   bool MayGetAllWith(std::string_view prefix) const;
 

@@ -32,6 +32,8 @@ class SubscriberClient {
   virtual ~SubscriberClient() = default;
   virtual uint64_t id() const = 0;
   virtual resp::Version version() const = 0;
+  // Whether its user may use the database, and so get the keyspace notifications.
+  virtual bool MayUse(uint8_t database) const = 0;
   // Commands without a reply, or whose reply waits for an older one: how many, and the first.
   virtual size_t pending() const = 0;
   virtual uint64_t first_pending() const = 0;
@@ -71,6 +73,7 @@ class Subscriber {
   void Close();
 
   resp::Version version() const { return client_->version(); }
+  bool MayUse(uint8_t database) const { return client_->MayUse(database); }
   bool subscribed() const { return Count(pubsubpb::CHANNEL) + shard_channels() > 0; }
   // Channels and patterns, or shard channels: as the replies count them.
   size_t Count(pubsubpb::Kind kind) const;

@@ -5,6 +5,7 @@
 
 #include "pkg/proxy/push/subscriber.h"
 #include "pkg/pubsub/limits.h"
+#include "pkg/redis/databases.h"
 
 namespace kdb::proxy {
 namespace {
@@ -12,6 +13,16 @@ namespace {
 constexpr uint64_t kFenceClient = UINT64_MAX;
 
 size_t Cost(std::string_view name) { return name.size() + pubsub::kSubscriptionBytes; }
+
+// Returns the database if the channel is one of keyspace notifications.
+std::optional<uint8_t> DatabaseOfEvent(std::string_view channel) {
+  constexpr std::string_view kKeyspace = "__keyspace@", kKeyevent = "__keyevent@";
+  if (!channel.starts_with(kKeyspace) && !channel.starts_with(kKeyevent)) return std::nullopt;
+  channel.remove_prefix(kKeyspace.size());
+  const absl::StatusOr<uint8_t> database =
+      redis::ParseDatabase(channel.substr(0, channel.find("__:")));
+  return database.ok() ? std::optional(*database) : std::nullopt;
+}
 
 // As Redis sends it to a subscriber of `topic`.
 std::string Encode(const pubsubpb::Message& message, const Topic& topic, resp::Version version) {
@@ -141,13 +152,17 @@ void SubscriberIndex::Take(const pubsubpb::Message& message) {
 // Subscribers only queue it: none of them can leave meanwhile.
 size_t SubscriberIndex::Hand(const pubsubpb::Message& message, const Topic& topic) {
   std::array<std::string, 2> encoded;
+  const std::optional<uint8_t> database = DatabaseOfEvent(message.channel());
+  size_t handed = 0;
   for (Subscriber* subscriber : topic.subscribers) {
+    if (database && !subscriber->MayUse(*database)) continue;
+    ++handed;
     const resp::Version version = subscriber->version();
     std::string& text = encoded[version == resp::Version::kResp3 ? 1 : 0];
     if (text.empty()) text = Encode(message, topic, version);
     subscriber->Push(text);
   }
-  return topic.subscribers.size();
+  return handed;
 }
 
 }  // namespace kdb::proxy

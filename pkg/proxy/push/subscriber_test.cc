@@ -53,6 +53,7 @@ class FakeClient final : public SubscriberClient {
 
   uint64_t id() const override { return id_; }
   Version version() const override { return version_; }
+  bool MayUse(uint8_t database) const override { return database != denied_database; }
   size_t pending() const override { return replies_.pending(); }
   uint64_t first_pending() const override { return replies_.first(); }
   void Reply(uint64_t number, std::string reply) override {
@@ -69,6 +70,7 @@ class FakeClient final : public SubscriberClient {
   uint64_t Open() { return replies_.Open({}, 0, false); }
 
   std::string out;
+  int denied_database = -1;
   bool cut_off = false;
   bool ended = false;
   Subscriber* subscriber = nullptr;
@@ -147,6 +149,22 @@ TEST_F(SubscriberTest, ConfirmsOnceTheClusterKnowsAndCountsAsRedis) {
   Run(c, {"unsubscribe"});
   EXPECT_EQ(Take(c), "*3\r\n$11\r\nunsubscribe\r\n$-1\r\n:0\r\n");
   EXPECT_TRUE(c.subscriber->subscribed()) << "to a shard channel";
+}
+
+TEST_F(SubscriberTest, KeyspaceNotificationsNeedTheirDatabase) {
+  Connected c = Connect();
+  c.client->denied_database = 12;
+  Run(c, {"psubscribe", "*"});
+  Run(c, {"subscribe", "__keyevent@12__:del"});
+  AnswerAll();
+  Take(c);
+  Message("__keyspace@12__:secret", "del");
+  Message("__keyevent@12__:del", "secret");
+  EXPECT_EQ(Take(c), "");
+  for (const char* channel : {"__keyspace@1__:k", "__keyevent@2__:del", "__keyevent@", "12"}) {
+    Message(channel, "x");
+    EXPECT_THAT(Take(c), HasSubstr(channel));
+  }
 }
 
 TEST_F(SubscriberTest, MessagesComeInTheClientsVersion) {

@@ -16,6 +16,9 @@ class Session::PubsubSide final : public SubscriberClient {
 
   uint64_t id() const override { return session_.info_.id; }
   resp::Version version() const override { return session_.info_.version; }
+  bool MayUse(uint8_t database) const override {
+    return !session_.restricted() || session_.info_.login.account->user.AllowsDatabase(database);
+  }
   size_t pending() const override { return session_.replies_.pending(); }
   uint64_t first_pending() const override { return session_.replies_.first(); }
   void Reply(uint64_t number, std::string reply) override {
