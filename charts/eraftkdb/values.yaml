@@ -40,10 +40,10 @@ shards:
   resources: {}
   podTemplate: {labels: {}, annotations: {}, spec: {}}
 
-# Size limits for the databases 1 to 15. A full database refuses writes, or evicts keys with whenFull: Evict.
+# Size limits for the databases 1 to 15. A full database refuses writes, or evicts keys with whenFull: EvictAny.
 databases: []
 #   - {number: 1, maxSize: 2Gi}
-#   - {number: 2, maxSize: 5Gi, whenFull: Evict}
+#   - {number: 2, maxSize: 5Gi, whenFull: EvictAny}
 
 # The proxies that Redis clients connect to.
 proxy:

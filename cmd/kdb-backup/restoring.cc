@@ -139,9 +139,8 @@ absl::StatusOr<uint64_t> WriteRdb(Invocation& run, backup::Repository& repositor
   }
   for (const int database : rdb.limited_databases()) {
     run.logger()->warn(
-        "database {} has a limit, which the file drops: set it again after an import. kdb-backup "
-        "restore keeps it",
-        database);
+        "database {} has a limit, which the file drops: set it again after an import{}", database,
+        database == 0 ? "" : ". kdb-backup restore keeps it");
   }
   return rdb.keys();
 }

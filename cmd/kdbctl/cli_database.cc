@@ -19,7 +19,7 @@ void Cli::AddDatabases(CLI::App& app) {
       *database, "set", "Set a limit; an option that you omit keeps its value", [this, commands] {
         if (!limit_unit_.empty() && !limit_.max_size) {
           return absl::InvalidArgumentError(
-              "name the options, as in: database set 2 --max-size 5GiB --when-full evict");
+              "name the options, as in: database set 2 --max-size 5GiB --when-full evict-any");
         }
         if (!limit_unit_.empty()) *limit_.max_size += " " + limit_unit_;
         return commands().Set(limit_);
@@ -36,8 +36,9 @@ void Cli::AddDatabases(CLI::App& app) {
       "counts in steps of 1000");
   set->add_option_function<std::string>(
       "--when-full", [this](const std::string& text) { limit_.when_full = text; },
-      "refuse: commands that add data get -OOM (the default). evict: the database is a cache, and "
-      "may lose any key");
+      "refuse: commands that add data get -OOM (the default). evict-any: the database is a cache, "
+      "and loses random keys. evict-volatile: only keys with an expiry. evict: keys with an expiry "
+      "first");
   set->add_flag("-y,--yes", limit_.yes,
                 "Confirm a limit below the stored size, or that stored keys may be evicted");
   // The shell makes two words of 1.5 GB.

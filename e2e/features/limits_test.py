@@ -1,6 +1,7 @@
 """Databases with limits on two groups: some refuse writes, and some evict. Only a declared cache ever loses a key."""
 
 import functools
+import json
 
 from e2e.harness import play_all, run
 from e2e.harness.backups import EmptyServers, Tool, run_all
@@ -70,9 +71,9 @@ def refusing(_, cluster):
         run_all(db, [("RPUSH", "jobs", *"abcd"), ("MSET", *"a1b2c3"), ("SET", "large", b"v" * 2 * MIB)])
         db.await_full()
         for write in (("SET", "k", "v"), ("RPUSH", "jobs", "e"), ("COPY", "a", "k"),
-                      ("EVAL", "redis.call('del', 'a') return redis.call('set', 'k', 'v')", 0)):
+                      ("EVAL", "redis.call('expire', 'a', 0) return redis.call('set', 'k', 'v')", 0)):
             expect_oom(write, db.run(*write))
-        expect_oom("EXEC", db.transaction("DEL a", "SET k v"))
+        expect_oom("EXEC", db.transaction("EXPIRE a 0", "SET k v"))
         db.check("MGET a k", [b"1", None])
         expect("reads and deletions", db.transaction("GET b", "DEL b", "LPOP jobs", "EXPIRE c 9999"), [b"2", b":1", b"a", b":1"])
         db.check("EVAL \"return redis.call('del', KEYS[1])\" 1 c", b":1")
@@ -105,10 +106,11 @@ def evicting(_, cluster):
     with Database(cluster, CACHE) as db:
         db.limit(MIB, "evict")
         db.fill("lasting", 20, VALUE)
-        db.fill("late", 20, VALUE, "EX", 99999)
-        db.fill("early", 3 * FITTING, VALUE, "EX", 9999)
+        db.fill("late", 3 * FITTING, VALUE, "EX", 99999)
+        db.fill("early", 20, VALUE, "EX", 9999)
         await_eviction(db, FITTING)
-        expect("keys that expire later", db.run("EXISTS", *(f"{kind}:{n}" for kind in ("lasting", "late") for n in range(20))), b":40")
+        expect("keys without an expiry", len(db.run("KEYS", "lasting:*")), 20)
+        expect("new keys that expire soonest are kept", len(db.run("KEYS", "early:*")) > 0, True)
         wait_for("evicted_keys", lambda: int(db.info("stats")["evicted_keys"]) + db.count() == 3 * FITTING + 40, WAIT_S)
         for batch in range(2 * FITTING // 16):
             script = "for n = 1, 16 do redis.call('set', KEYS[1] .. n, ARGV[1]) end return 1"
@@ -232,6 +234,41 @@ def standalone(test):
             overflow(client)
 
 
+def maxmemory(test):
+    """An older directory's keys do not become evictable, and neither do those of a dump that is too large."""
+    def fill(node):
+        with node.client() as client:
+            for first in range(0, 2 * FITTING, 16):
+                run_all(client, [("SET", f"k{n}", b"v" * VALUE) for n in range(first, first + 16)])
+
+    port, cache = free_ports(), ["--maxmemory", "1mb", "--maxmemory-policy"]
+    with Standalone(test, "cache", port, *cache, "allkeys-lru") as node, node.client() as client:
+        fill(node)
+        await_eviction(client, FITTING)
+        expect("the policy", client.run("CONFIG", "GET", "maxmemory-policy"), [b"maxmemory-policy", b"allkeys-random"])
+        tool = Tool(test, test.work / "cache-store", node.state()["meta"])
+        tool.run("create")
+        overflow(client)
+    with EmptyServers(test, "from-cache", (1,)) as target:
+        tool.finish(tool.start("restore", *target.flags), words="only a standalone")
+        expect("the limit of database 0 in a cluster", 0 in limits_of(target.ctl), False)
+    with Standalone(test, "cache", port, *cache, "noeviction") as node:
+        fill(node)
+        expect("the limits", node.run(("CONFIG", "GET", "maxmemory"), ("DBSIZE",)), [[b"maxmemory", b"0"], b":%d" % (2 * FITTING)])
+        Tool(test, test.work / "cache-store", node.state()["meta"]).run("create")
+        tool.finish(tool.start("export", test.work / "dump.rdb"))
+    state = node.state()
+    del state["maxmemory"]
+    (node.dir / "standalone.json").write_text(json.dumps(state))
+    with Standalone(test, "cache", port, *cache, "allkeys-lru") as node:
+        expect("the advice", "--database-limit" in node.output(), True)
+        expect("an older directory's limit", node.run(("CONFIG", "GET", "maxmemory")), [[b"maxmemory", b"0"]])
+    (test.work / "dumped").mkdir()
+    (test.work / "dump.rdb").rename(test.work / "dumped/dump.rdb")
+    node = Standalone(test, "dumped", port, *cache, "allkeys-lru")
+    expect("a dump above the limit", (node.exit_code() != 0, "Raise maxmemory" in node.output()), (True, True))
+
+
 def older_servers(test):
     cluster = Cluster(test.build, test.work / "older", kv_flags=[f"--max-apply-level={LEVEL_WITHOUT_LIMITS}"])
     cluster.demo_flags += ["--replicas", "1"]
@@ -244,6 +281,7 @@ def main(test):
     with two_groups(test, [FAR * SLOTS_PER_DATABASE], kv_flags=["--flush-log=4MiB"]) as cluster:
         play_all(test, [functools.partial(scene, test, cluster) for scene in scenes])
     standalone(test)
+    maxmemory(test)
     older_servers(test)
 
 

@@ -341,17 +341,17 @@ spec:
                             message: "not a size of at least 1Mi: write it like 5Gi, 5G or 500mb"
                       whenFull:
                         description: >-
-                          Policy for a full database. Refuse answers -OOM to commands that add data. Evict makes the database a
-                          cache, which may lose any key.
+                          Policy for a full database. Refuse answers -OOM to commands that add data. EvictAny makes the database a
+                          cache, which loses random keys. EvictVolatile evicts only keys with an expiry, and Evict takes those first.
                         type: string
-                        enum: [Refuse, Evict]
+                        enum: [Refuse, EvictAny, EvictVolatile, Evict]
                         default: Refuse
                       confirm:
                         description: >-
                           Confirms that a database with keys becomes a cache, or gets a limit below its size. The value repeats
                           number, whenFull and maxSize, such as db2-Evict-5Gi, so it confirms only this change.
                         type: string
-                        maxLength: 44
+                        maxLength: 52
                 proxy:
                   description: The proxies that clients connect to. Proxies store no data, so their number can change at any time.
                   type: object

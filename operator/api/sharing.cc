@@ -8,7 +8,7 @@ Sharing ParseSharing(const kube::Json& object) {
     const kube::Json& size = kube::PartAt(entry, "/maxSize");
     sharing.databases[kube::At<uint32_t>(entry, "/number", 0)] = {
         .max_size = size.is_number() ? size.dump() : kube::TextAt(size, ""),
-        .evicts = kube::TextAt(entry, "/whenFull") == "Evict",
+        .when_full = kube::At<std::string>(entry, "/whenFull", "Refuse"),
         .confirm = kube::TextAt(entry, "/confirm")};
   }
   for (const kube::Json& held : kube::PartAt(object, "/status/heldLimits")) {

@@ -7,18 +7,25 @@
 #include <string>
 
 #include "operator/kube/api.h"
+#include "pkg/shard/database_limit.h"
 
 namespace kdb::api {
 
 struct DatabaseLimit {
   std::string max_size;  // as typed
-  bool evicts = false;
+  std::string when_full = "Refuse";
   std::string confirm;
   std::string held_back = {};  // from the status: why this very limit waits for a confirmation
 
   // `confirm` must have this value. It repeats the entry, so it covers no later change or copy.
   std::string Confirmation(uint32_t number) const {
-    return "db" + std::to_string(number) + (evicts ? "-Evict-" : "-Refuse-") + max_size;
+    return "db" + std::to_string(number) + "-" + when_full + "-" + max_size;
+  }
+  bool evicts() const { return when_full.starts_with("Evict"); }
+  shard::Eviction eviction() const {
+    if (when_full == "EvictAny") return shard::Eviction::kAny;
+    return when_full == "EvictVolatile" ? shard::Eviction::kOnlyExpiring
+                                        : shard::Eviction::kExpiringFirst;
   }
 };
 

@@ -85,6 +85,19 @@ TEST_F(SharingTest, StoredKeysBecomeACacheOnlyWithAConfirmationOfThatLimit) {
   EXPECT_THAT(Message("DatabasesLimited"), HasSubstr("more than 5Mi, so it would evict keys"));
 }
 
+TEST_F(SharingTest, OnlyAWiderPolicyNeedsAConfirmation) {
+  Start();
+  Declare("5Gi", "Evict");
+  Fill(kGi);
+  Declare("5Gi", "EvictVolatile");
+  EXPECT_EQ(second_.eviction(), limitspb::ONLY_EXPIRING);
+  Declare("5Gi", "EvictAny");
+  EXPECT_EQ(second_.eviction(), limitspb::ONLY_EXPIRING);
+  EXPECT_THAT(Message("DatabasesLimited"), HasSubstr("`confirm: db2-EvictAny-5Gi`"));
+  Declare("5Gi", "EvictAny", "db2-EvictAny-5Gi");
+  EXPECT_EQ(second_.eviction(), limitspb::ANY);
+}
+
 TEST_F(SharingTest, AConfirmationCopiedFromAnotherDatabaseDoesNotCount) {
   Start();
   Fill(kGi);

@@ -50,5 +50,9 @@ inline constexpr uint32_t kHashRangeLevel = 14;
 inline constexpr uint32_t kKeyLockLevel = 14;
 // Lenders select names by a whole pattern.
 inline constexpr uint32_t kPatternLevel = 14;
+// A full database admits the ops of workers, so that a queue can drain.
+inline constexpr uint32_t kDrainLevel = 14;
+// Caches choose random victims by their policy, and a group with all slots can limit database 0.
+inline constexpr uint32_t kEvictionLevel = 14;
 
 }  // namespace kdb

@@ -35,6 +35,7 @@ inline size_t OpBytes(const Environment& env) {
 
 inline void BeginOp(Environment& env) {
   env.usage.steps = 0;
+  if (env.limited.any()) env.usage.growth = {};
   env.usage.bytes_before_op = BatchBytes(env);
 }
 

@@ -17,6 +17,7 @@
 #include "pkg/exec/keyspace/expiry_bounds.h"
 #include "pkg/exec/keyspace/expiry_hold.h"
 #include "pkg/exec/keyspace/page_pool.h"
+#include "pkg/exec/limits/growth.h"
 #include "pkg/exec/log_calendar.h"
 #include "pkg/exec/stop.h"
 #include "pkg/redis/command.h"
@@ -84,7 +85,7 @@ struct Usage {
   // The scripts and libraries whose preparation the batch has paid (scripting/prepared_scripts.h).
   std::vector<std::string> prepared = {};
   size_t prepared_bytes = 0;
-  redis::DatabaseSet grown = {};  // those with a limit that the running op may have grown
+  Growth growth = {};
 };
 
 // Set while a group runs ops on slots that other groups have lent (pkg/kv/loans). Then all slots

@@ -16,10 +16,11 @@ struct Stop {
     kFull,       // it may grow a database that is full, and its reply is the error
     kElsewhere,  // it needs a slot that it cannot use here; the reply is for a proxy without rounds
     // After the following causes, the reply means nothing.
-    kFrozen,    // it needs a frozen slot or meets a lock, or must wait for room in its database
-    kCopied,    // it would change a key that is being copied
-    kDeferred,  // a script lacks its text, the subscribers or the log
-    kLate,      // nobody waits for this read any more
+    kFrozen,     // it needs a frozen slot or meets a lock
+    kThrottled,  // it must wait for room in its database
+    kCopied,     // it would change a key that is being copied
+    kDeferred,   // a script lacks its text, the subscribers or the log
+    kLate,       // nobody waits for this read any more
   };
 
   Cause cause = Cause::kNone;

@@ -59,7 +59,8 @@ void StoreHashRange(std::string_view body, storage::Overlay& overlay) {
 
 absl::Status GroupState::LookForLimit(const storage::Reader& reader, shard::Slot slot) {
   const uint8_t database = shard::DatabaseIn(slot);
-  if (database == 0 || !slots.record(slot).held()) return absl::OkStatus();
+  if (slot != shard::SlotOfDatabase(database) || !slots.record(slot).held())
+    return absl::OkStatus();
   KDB_ASSIGN_OR_RETURN(const auto record, exec::DatabaseRecordOf(reader, database));
   limited[database] = record.limit.max_bytes != 0;
   return absl::OkStatus();
@@ -216,7 +217,7 @@ absl::Status EntryExecutor::RunOps(const wire::Batch& batch, exec::Environment& 
                    .session = batch.header.session});
   runner.MeasureWith(parts_.load);
   if (batch.header.may_borrow) runner.AllowBorrowing();
-  if (batch.header.may_throttle) runner.AllowLocked();
+  if (batch.header.may_throttle) runner.AllowThrottling();
   const size_t limit = parts_.rules.max_batch_reply_bytes;
   bool began = false;  // the first op that could be deferred always runs
   int64_t most_steps = 0;
@@ -312,7 +313,8 @@ absl::StatusOr<Payload> EntryExecutor::Expire(std::string_view body) {
 
 absl::StatusOr<Payload> EntryExecutor::SetLimit(std::string_view body) {
   const absl::StatusOr<LimitChange> change = DecodeLimitChange(body);
-  if (!change.ok() || system_.apply_level < kLimitLevel) return Refuse(wire::BatchCode::kMalformed);
+  if (!change.ok() || system_.apply_level < change->level())
+    return Refuse(wire::BatchCode::kMalformed);
   exec::Environment env = NewEnvironment(SIZE_MAX);
   KDB_ASSIGN_OR_RETURN(const LimitResult result, ApplyLimitChange(*change, state_, env));
   return Payload(EncodeLimitResult(result));
@@ -320,7 +322,7 @@ absl::StatusOr<Payload> EntryExecutor::SetLimit(std::string_view body) {
 
 absl::StatusOr<Payload> EntryExecutor::TakeMeasurement(std::string_view body) {
   const absl::StatusOr<Measurement> measurement = DecodeMeasurement(body);
-  if (!measurement.ok() || system_.apply_level < kLimitLevel) {
+  if (!measurement.ok() || system_.apply_level < measurement->level()) {
     return Refuse(wire::BatchCode::kMalformed);
   }
   exec::Environment env = NewEnvironment(SIZE_MAX);
@@ -347,7 +349,7 @@ Payload EntryExecutor::Move(std::string_view body) {
   const raft::Index index = system_.applied_index;
   const bool accepted =
       ApplyMoveStep(*step, index, state_.ledger.book(), state_.slots, parts_.overlay);
-  for (uint8_t database = 1; database < redis::kDatabases; ++database) {
+  for (uint8_t database = 0; database < redis::kDatabases; ++database) {
     if (!state_.slots.record(shard::SlotOfDatabase(database)).held())
       state_.limited.reset(database);
   }
@@ -378,7 +380,7 @@ exec::Environment EntryExecutor::NewEnvironment(size_t max_op_bytes) {
           .owned = state_.slots.ownership().owned,
           .lent = state_.ledger.lent(),
           .locked = &state_.ledger.book().locked,
-          .limited = state_.limited,
+          .limited = LimitsInForce(state_.limited, state_.slots.ownership()),
           .counts = state_.slots,
           .limits = parts_.rules.limits,
           .max_op_bytes = max_op_bytes,

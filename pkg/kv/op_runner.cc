@@ -108,7 +108,7 @@ absl::Status OpRunner::Run(const wire::Op& op, size_t room, wire::BatchReplyBuil
   timer_.Stop(op);
   env_.used_keys = nullptr;
   KDB_RETURN_IF_ERROR(judged);
-  if (env_.usage.grown.any()) KDB_RETURN_IF_ERROR(exec::ChargeGrowth(env_));
+  if (env_.usage.growth.grown.any()) KDB_RETURN_IF_ERROR(exec::ChargeGrowth(env_));
   const std::string report = used ? used->Report() : std::string();
   result_.script_keys = report;
   if (result_.code != wire::ResultCode::kFrozen) result_.lent.reset();
@@ -235,7 +235,7 @@ bool OpRunner::CheckLocks(const wire::Op& op, shard::Slot slot) {
   if (!env_.lent[slot]) {
     const OpKeys keys = KeysOf(op, env_.level);
     if (!keys.whole_slots && !keys.named.Intersects(*env_.locked)) return true;
-    if (!keys.whole_slots && may_say_locked_) {
+    if (!keys.whole_slots && may_throttle_) {
       result_.code = wire::ResultCode::kLocked;
       return false;
     }
@@ -277,6 +277,8 @@ wire::ResultCode OpRunner::ResultOf(const exec::Stop& stop) const {
       return may_borrow_ ? ResultCode::kNeeds : ResultCode::kReply;
     case Cause::kFrozen:
       return ResultCode::kFrozen;
+    case Cause::kThrottled:
+      return may_throttle_ ? ResultCode::kThrottled : ResultCode::kFrozen;
     case Cause::kCopied:
       return env_.may_defer && scope_.may_step ? ResultCode::kHeld : ResultCode::kFrozen;
     case Cause::kDeferred:
@@ -395,6 +397,7 @@ absl::Status OpRunner::RunAdmitted(const wire::Op& op, const redis::Command* com
       command->route == redis::Route::kAllGroups && !op.slots.empty() && env_.level >= kMoveLevel;
   if (narrowed) env_.owned = claimed_;
   rides_ = bounded;
+  if (redis::RunsScript(*command)) JudgeGrowthAtEnd();
   const size_t reply_limit = std::min(room, bounded ? kBoundedReplyBytes : SIZE_MAX);
   const bool steps = scope_.may_step && env_.may_defer && redis::RunsInSteps(*command);
   const absl::Status executed = steps ? ExecuteStep(op, *command, reply_limit, reply)
@@ -402,6 +405,7 @@ absl::Status OpRunner::RunAdmitted(const wire::Op& op, const redis::Command* com
   rides_ = false;
   if (narrowed) env_.owned = ownership_.owned;
   KDB_RETURN_IF_ERROR(executed);
+  KDB_RETURN_IF_ERROR(JudgeGrowth());
   const bool too_much = !stop_.undoes() && redis::RunsScript(*command) && TakesTooMuchMemory();
   if ((stop_.undoes() || too_much) && before.has_value()) before->RollBack();
   if (too_much) FailForMemory(op.resp_version);
@@ -410,6 +414,17 @@ absl::Status OpRunner::RunAdmitted(const wire::Op& op, const redis::Command* com
   if (bounded && (stop_.reply_too_large || too_slow || reply_.size() > kBoundedReplyBytes)) {
     result_.code = wire::ResultCode::kByIndex;
   }
+  return absl::OkStatus();
+}
+
+void OpRunner::JudgeGrowthAtEnd() {
+  env_.usage.growth.judged_at_end = env_.limited.any() && env_.level >= kDrainLevel;
+}
+
+absl::Status OpRunner::JudgeGrowth() {
+  if (stop_.undoes() || env_.usage.growth.overfilled.none()) return absl::OkStatus();
+  KDB_ASSIGN_OR_RETURN(const exec::Stop verdict, exec::JudgeGrowth(env_, reply_));
+  stop_.cause = verdict.cause;
   return absl::OkStatus();
 }
 

@@ -60,8 +60,8 @@ class OpRunner {
   void Defer(wire::BatchReplyBuilder& results);
   // The batch's proxy knows `needs`, and wants to hear which slot is lent.
   void AllowBorrowing() { may_borrow_ = true; }
-  // The batch's proxy knows `locked`.
-  void AllowLocked() { may_say_locked_ = true; }
+  // The batch's proxy knows `throttled` and `locked`.
+  void AllowThrottling() { may_throttle_ = true; }
   // For a read batch: scripts that may write are tried, by the rules of the group's apply level.
   void AllowTries(uint32_t level) { try_level_ = level; }
   // `meter` may be null.
@@ -109,6 +109,9 @@ class OpRunner {
   absl::Status TryScript(const wire::Op& op, const redis::Command* command, size_t room);
   absl::Status RunAdmitted(const wire::Op& op, const redis::Command* command, size_t room);
   // Executes the next step of a command that may take several.
+  // A full database judges a script or a transaction as a whole. JudgeGrowth may set stop_.
+  void JudgeGrowthAtEnd();
+  absl::Status JudgeGrowth();
   absl::Status ExecuteStep(const wire::Op& op, const redis::Command& command, size_t reply_limit,
                            resp::ReplyWriter& reply);
   // `reply_limit`: for what reads.
@@ -144,7 +147,7 @@ class OpRunner {
   ResultCounts& counts_;
   const WriteScope scope_;
   bool may_borrow_ = false;
-  bool may_say_locked_ = false;
+  bool may_throttle_ = false;
   std::optional<uint32_t> try_level_;
   bool holds_batch_ = false;  // no later op of the batch resumes
   bool rides_ = false;        // the command that runs is a read in the log

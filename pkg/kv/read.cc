@@ -78,7 +78,7 @@ class BatchRead {
     OpRunner runner(*parts_.view.ownership, env, counts_);
     runner.MeasureWith(parts_.load);
     if (header.may_borrow) runner.AllowBorrowing();
-    if (header.may_throttle) runner.AllowLocked();
+    if (header.may_throttle) runner.AllowThrottling();
     const uint32_t level = parts_.view.level;
     if (level >= kPriceLevel && !parts_.options.no_room) runner.AllowTries(level);
     bool fits = true;

@@ -45,7 +45,12 @@ absl::Status OpRunner::RunTransaction(const wire::Op& op, size_t room) {
   const size_t reply_limit =
       std::min({limits_.max_reply_bytes, room, bounded ? kBoundedReplyBytes : SIZE_MAX});
   Savepoint before(env_, scope_.slots);
+  JudgeGrowthAtEnd();
   KDB_ASSIGN_OR_RETURN(QueueEnd end, RunQueued(op, commands, reply_limit));
+  if (end == QueueEnd::kDone) {
+    KDB_RETURN_IF_ERROR(JudgeGrowth());
+    if (stop_.undoes()) end = QueueEnd::kUndone;
+  }
   if (end == QueueEnd::kDone) return absl::OkStatus();
   before.RollBack();
   TellEnd(op, end, bounded);

@@ -62,7 +62,6 @@ enum Trait : uint64_t {
   kHasSecrets = 1u << 20,     // MONITOR and SLOWLOG do not show its arguments
   kNamesChannels = 1u << 21,  // it publishes or subscribes, so a user needs its channels
   kNamesPatterns = 1u << 22,  // those channels are patterns
-  kChangesUsers = 1u << 23,
   // The reply shows whether the first key changed. Client caches with NOLOOP need that.
   kAlwaysChanges = 1u << 24,      // it changed unless the reply is an error or a null
   kChangesUnlessZero = 1u << 25,  // the same, and a reply of 0 means no change

@@ -36,6 +36,7 @@ void Refusals::NoteRefused(ShardOp& op, const wire::Result& result) {
   const bool locked =
       result.code == wire::ResultCode::kLocked || (result.lent && *result.lent < shard::kSlots);
   op.setback = locked ? Setback::kSlotIsLocked : Setback::kNone;
+  if (result.code == wire::ResultCode::kThrottled) op.setback = Setback::kThrottled;
   if (locked && op.refusals <= kRetriesBeforeClaim) {
     Rest(op, std::chrono::milliseconds(op.refusals));
   } else {

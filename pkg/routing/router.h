@@ -86,6 +86,7 @@ class Router final : private SessionListener {
 
   // The group that owns the slot, as far as the router knows; 0: none.
   uint64_t OwnerOf(shard::Slot slot) const { return routes_[slot].owner.gid; }
+  bool HasOneGroup() const { return OwnerOf(0) != 0 && !routes_.several_groups(); }
   // Stays true after the group's rescue has ended.
   bool IsAbandoned(uint64_t gid) const { return routes_.IsAbandoned(gid); }
 

@@ -97,7 +97,7 @@ TEST_F(RouterErrorTexts, TheOwnerRefusesTheSlot) {
   EXPECT_EQ(replies[1], Timeout(Awaited::kTransfer));
 }
 
-TEST_F(RouterErrorTexts, AWriteToAnotherDatabaseMayWaitForItsLimit) {
+TEST_F(RouterErrorTexts, AThrottledWriteMayWaitForItsLimit) {
   ScriptedLink& link = Ready();
   link.handler.OnApplyLevel(kLimitLevel);
   Send("set " + KeyIn(512, 1023) + " 1", other_);
@@ -106,7 +106,7 @@ TEST_F(RouterErrorTexts, AWriteToAnotherDatabaseMayWaitForItsLimit) {
   router_->Submit(*redis::FindCommand("set"), {"set", "k", "1"}, {resp::Version::kResp2, 2},
                   client_, [&reply](const std::string& text) { reply = text; });
   Settle();
-  link.Executed(1, {CodeResult(ResultCode::kFrozen)});
+  link.Executed(1, {CodeResult(ResultCode::kThrottled)});
   RunFor(milliseconds(10001));
   EXPECT_EQ(reply,
             "-TIMEOUT slot 128 is migrating, or its database is near its limit; no group accepted "

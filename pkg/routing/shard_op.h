@@ -100,7 +100,7 @@ enum class Awaited : uint8_t {
   kOwner,        // of its slot
   kFormerOwner,  // the slot moved; its former group has yet to answer older commands
   kTransfer,     // the owner refuses the slot: frozen, or not its own yet
-  kAdmission,    // the same in a database that may have a limit, which also makes writers wait
+  kAdmission,    // room in its database, or the copy of its slot
   kLeader,       // of its group
   kCopy,         // a RENAME, COPY or MOVE of a key that it writes
   kLoan,         // the return of its slot
@@ -122,6 +122,7 @@ enum class Setback : uint8_t {
   kSlotIsLocked,    // a read that is refused repeatedly claims the slot
   kNoRoomForReply,  // the read has already queued for room, and does not queue again
   kMissedData,      // a run lacked data from other groups, which the script's hints record
+  kThrottled,       // its database or its migrating slot takes writes too fast
 };
 
 // Whether a question for all groups fails while one of them is abandoned, or leaves that one out.

@@ -15,6 +15,7 @@
 #include "pkg/rpc/lacks_call.h"
 #include "pkg/shard/database.h"
 #include "pkg/shard/database_limit.h"
+#include "pkg/shard/feature_versions.h"
 #include "pkg/shard/slot_table.h"
 #include "proto/rescue.grpc.pb.h"
 
@@ -121,7 +122,7 @@ absl::Status LimitsClient::CheckReleases(const catalog::Catalog& catalog, Timeou
 absl::StatusOr<limitspb::Database> LimitsClient::Get(const catalog::Catalog& catalog,
                                                      uint32_t database, Timeout timeout,
                                                      bool estimate) {
-  KDB_RETURN_IF_ERROR(shard::CheckLimit(database));
+  KDB_RETURN_IF_ERROR(shard::CheckStandaloneLimit(database));
   limitspb::GetRequest request;
   request.set_number(database);
   request.set_estimate(estimate);
@@ -132,7 +133,13 @@ absl::StatusOr<limitspb::Database> LimitsClient::Get(const catalog::Catalog& cat
 absl::StatusOr<limitspb::SetReply> LimitsClient::Set(const catalog::Catalog& catalog,
                                                      const limitspb::Change& change,
                                                      Timeout timeout) {
-  KDB_RETURN_IF_ERROR(shard::CheckLimit(change.number(), change.max_bytes()));
+  KDB_RETURN_IF_ERROR(shard::CheckStandaloneLimit(change.number(), change.max_bytes()));
+  // An older server would ignore the field, and evict keys without an expiry too.
+  if (change.eviction() != limitspb::EXPIRING_FIRST && !shard::IsFinalized(catalog.apply_level())) {
+    return absl::UnimplementedError(fmt::format(
+        "this eviction policy needs feature version {}: finalize the upgrade to 0.9.0 first",
+        kEvictionLevel));
+  }
   // Only a first limit needs the other groups. They must not keep a user from ending eviction.
   if (change.max_bytes() != 0) {
     KDB_ASSIGN_OR_RETURN(const limitspb::Database now, Get(catalog, change.number(), timeout));

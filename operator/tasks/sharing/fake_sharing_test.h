@@ -6,6 +6,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "pkg/shard/database_limit.h"
 #include "proto/limits.pb.h"
 #include "proto/meta.pb.h"
 
@@ -25,13 +26,15 @@ struct FakeSharing {
     limitspb::Database& database = Get(change.number());
     const bool lowers = bytes != 0 && (database.max_bytes() == 0 || bytes < database.max_bytes());
     limitspb::SetReply reply;
-    if (!change.confirmed() && change.evicts() && !database.evicts() && database.keys() > 0) {
+    if (!change.confirmed() && shard::EvictionRank(change) > shard::EvictionRank(database) &&
+        database.keys() > 0) {
       reply.set_outcome(limitspb::SetReply::HAS_KEYS);
     } else if (!change.confirmed() && lowers && bytes < database.used_bytes()) {
       reply.set_outcome(limitspb::SetReply::BELOW_STORED);
     } else {
       database.set_max_bytes(bytes);
       database.set_evicts(change.evicts());
+      database.set_eviction(change.eviction());
     }
     return reply;
   }

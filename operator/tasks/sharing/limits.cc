@@ -23,11 +23,12 @@ bool OwnerLacksLeader(const Scope& scope, uint32_t database) {
 }
 
 absl::StatusOr<limitspb::SetReply> SendLimit(Scope& scope, uint32_t database, uint64_t bytes,
-                                             bool evicts, bool confirmed) {
+                                             const api::DatabaseLimit& policy, bool confirmed) {
   limitspb::Change change;
   change.set_number(database);
   change.set_max_bytes(bytes);
-  change.set_evicts(evicts);
+  change.set_evicts(policy.evicts());
+  change.set_eviction(static_cast<limitspb::Eviction>(policy.eviction()));
   change.set_confirmed(confirmed);
   return scope.database.SetLimit(*scope.catalog, change);
 }
@@ -35,7 +36,8 @@ absl::StatusOr<limitspb::SetReply> SendLimit(Scope& scope, uint32_t database, ui
 Outcome LimitError(uint32_t database, const absl::Status& error) {
   if (absl::IsUnimplemented(error)) {
     return Fail("UpgradeNeeded",
-                "spec.databases needs release 0.8.0 or later in all servers: set a newer "
+                "spec.databases needs release 0.8.0 in all servers, or 0.9.0 for EvictAny and "
+                "EvictVolatile: set a newer "
                 "spec.image, or wait for the rolling restart to end (" +
                     std::string(error.message()) + ")");
   }
@@ -50,7 +52,7 @@ Outcome AskForConfirmation(uint32_t database, const api::DatabaseLimit& limit,
       refusal == limitspb::SetReply::HAS_KEYS
           ? "has keys, and a cache may lose any of them"
           : fmt::format("holds more than {}, so it would {} at once", limit.max_size,
-                        limit.evicts ? "evict keys" : "refuse writes");
+                        limit.evicts() ? "evict keys" : "refuse writes");
   return Fail("ConfirmationNeeded",
               fmt::format("database {} {}. The new limit is not set: correct its entry in "
                           "spec.databases, or add `confirm: {}` to it",
@@ -66,11 +68,12 @@ Outcome ChangeLimit(Scope& scope, const limitspb::Database& present,
     return LimitError(database,
                       absl::InvalidArgumentError("maxSize is 0; for no limit, remove the entry"));
   }
-  if (present.max_bytes() == *bytes && present.evicts() == limit.evicts) return Done();
+  if (present.max_bytes() == *bytes && shard::EvictionRank(present) == shard::EvictionRank(limit))
+    return Done();
   // Another try would make a cache of a queue as soon as that is empty for a moment.
   if (!limit.held_back.empty()) return Fail("ConfirmationNeeded", limit.held_back);
-  const auto reply = SendLimit(scope, database, *bytes, limit.evicts,
-                               limit.confirm == limit.Confirmation(database));
+  const auto reply =
+      SendLimit(scope, database, *bytes, limit, limit.confirm == limit.Confirmation(database));
   if (!reply.ok()) return LimitError(database, reply.status());
   if (reply->outcome() == limitspb::SetReply::DONE) return Done();
   Outcome held = AskForConfirmation(database, limit, reply->outcome());
@@ -82,10 +85,10 @@ Outcome KeepLimit(Scope& scope, uint32_t database, const api::DatabaseLimit& lim
   const auto present = scope.database.GetLimit(*scope.catalog, database);
   if (!present.ok()) return LimitError(database, present.status());
   Outcome outcome = ChangeLimit(scope, *present, limit);
-  // A database that is no longer declared a cache stops evicting, even if its new size is refused.
-  if (outcome.kind == Outcome::Kind::kFail && present->evicts() && !limit.evicts) {
-    const auto reply =
-        SendLimit(scope, database, present->max_bytes(), /*evicts=*/false, /*confirmed=*/true);
+  // A safer policy applies at once, even if its new size is refused.
+  if (outcome.kind == Outcome::Kind::kFail &&
+      shard::EvictionRank(limit) < shard::EvictionRank(*present)) {
+    const auto reply = SendLimit(scope, database, present->max_bytes(), limit, /*confirmed=*/true);
     if (!reply.ok()) return LimitError(database, reply.status());
   }
   return outcome;
@@ -98,7 +101,7 @@ Outcome ReleaseLimit(Scope& scope, uint32_t database) {
     return LimitError(database, present.status());
   }
   if (present.ok() && present->max_bytes() != 0) {
-    const auto reply = SendLimit(scope, database, 0, /*evicts=*/false, /*confirmed=*/false);
+    const auto reply = SendLimit(scope, database, 0, {}, /*confirmed=*/false);
     if (!reply.ok()) return LimitError(database, reply.status());
   }
   scope.released_databases.insert(database);

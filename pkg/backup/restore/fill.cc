@@ -14,6 +14,7 @@
 #include "pkg/base/apply_levels.h"
 #include "pkg/base/damage.h"
 #include "pkg/base/status.h"
+#include "pkg/exec/keyspace/database.h"
 #include "pkg/exec/keyspace/expiry_hold.h"
 #include "pkg/kv/moves/pass_reader.h"
 #include "pkg/kv/slots.h"
@@ -125,6 +126,7 @@ class GroupSender {
       progress_(activity_, sent_keys_ + reader.keys(), total_keys_);
     }
     if (with_shared) KDB_RETURN_IF_ERROR(RenewHold(gid, portion));
+    if (portion.front() == 0) KDB_RETURN_IF_ERROR(DropLimitOfDatabase0(gid, portion));
     // `own` follows only if every op was answered OK, so the seal need not wait for the puts.
     wire::Import seal = NewOp(wire::ImportKind::kSeal, portion);
     for (const shard::Slot slot : portion) {
@@ -147,8 +149,21 @@ class GroupSender {
     // Without a calendar, the target takes over this log time, which may be ahead of the clocks.
     if (calendar.right()) hold.end_ms = std::max(hold.end_ms, system_.log_time_ms + left_ms);
     hold.changed_ms = std::max(hold.changed_ms, calendar.LogOf(plan_.now_ms));
+    return SendChange(gid, portion, {.key = exec::HoldKey(), .value = exec::EncodeHold(hold)});
+  }
+
+  // Only a standalone can have that limit. In a cluster, nobody could remove it.
+  absl::Status DropLimitOfDatabase0(uint64_t gid, Portion portion) {
+    KDB_ASSIGN_OR_RETURN(const exec::DatabaseRecord record, exec::DatabaseRecordOf(engine_, 0));
+    if (record.limit.max_bytes == 0) return absl::OkStatus();
+    plan_.dropped_limit = true;
+    return SendChange(gid, portion,
+                      {.kind = wire::Change::Kind::kDelete, .key = exec::DatabaseKey(0)});
+  }
+
+  absl::Status SendChange(uint64_t gid, Portion portion, const wire::Change& change) {
     wire::ChangesBuilder builder;
-    builder.Add({.key = exec::HoldKey(), .value = exec::EncodeHold(hold)});
+    builder.Add(change);
     const std::string changes = builder.Finish();
     wire::Import put = NewOp(wire::ImportKind::kPut, portion);
     put.changes = changes;

@@ -29,7 +29,8 @@ struct FillPlan {
   // The wall time of a restore. A hold on expiry goes on from then, for the time that it had left
   // and at least an hour. 0: it keeps its end.
   int64_t now_ms = 0;
-  int64_t held_until_ms = 0;  // the fill sets it to the first end of such a hold
+  int64_t held_until_ms = 0;   // the fill sets it to the first end of such a hold
+  bool dropped_limit = false;  // the fill sets it if database 0 had a limit
   // By old group. The new groups convert its times, and so do not take over a log time that is
   // ahead. Fill sets them from the point's mark.
   std::map<uint64_t, exec::LogCalendar> calendars = {};

@@ -248,6 +248,11 @@ class Restorer {
                       FormatTime(plan.held_until_ms)));
       options_.logger->warn("{}", result_.point.warnings.back());
     }
+    if (plan.dropped_limit) {
+      result_.point.warnings.emplace_back(
+          "database 0 had a limit, which only a standalone can have. It now grows without a limit");
+      options_.logger->warn("{}", result_.point.warnings.back());
+    }
     if (!filled.ok() && !absl::IsDataLoss(filled)) return filled;
     if (filled.ok()) KDB_RETURN_IF_ERROR(Join(further));
     std::bitset<shard::kSlots> missing;

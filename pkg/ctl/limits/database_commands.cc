@@ -38,12 +38,10 @@ absl::StatusOr<limitspb::Change> ParseLimitArgs(const LimitArgs& args) {
   KDB_ASSIGN_OR_RETURN(const uint64_t bytes,
                        ParseLimitOption("--max-size", args.max_size.value_or("0"), ParseLimitSize));
   KDB_ASSIGN_OR_RETURN(
-      const bool evicts,
+      limitspb::Change change,
       ParseLimitOption("--when-full", args.when_full.value_or("refuse"), ParseWhenFull));
-  limitspb::Change change;
   change.set_number(number);
   change.set_max_bytes(bytes);
-  change.set_evicts(evicts);
   return change;
 }
 
@@ -84,6 +82,12 @@ absl::Status DatabaseCommands::List() {
   std::vector<uint32_t> missing;
   std::set<uint64_t> silent;  // groups
   absl::Status error;
+  if (catalog_.groups_size() == 1) {
+    // Only a standalone of release 0.9.0 or later has this limit, so an error means that there is
+    // none. The other databases report a silent group.
+    const auto first = limits_.Get(catalog_, 0, options_.timeout);
+    if (first.ok() && first->max_bytes() != 0) databases.push_back(*first);
+  }
   for (uint32_t number = 1; number <= shard::kLastDatabase; ++number) {
     const uint64_t gid = table->owner(shard::SlotOfDatabase(static_cast<uint8_t>(number))).gid;
     if (gid == 0) continue;
@@ -110,7 +114,10 @@ absl::StatusOr<limitspb::SetReply> DatabaseCommands::Send(const LimitArgs& args,
   KDB_ASSIGN_OR_RETURN(const limitspb::Database now,
                        limits_.Get(catalog_, change.number(), options_.timeout));
   if (!args.max_size) change.set_max_bytes(now.max_bytes());
-  if (!args.when_full) change.set_evicts(now.evicts());
+  if (!args.when_full) {
+    change.set_evicts(now.evicts());
+    change.set_eviction(now.eviction());
+  }
   change.set_confirmed(confirmed);
   if (change.max_bytes() == 0 && args.when_full) {
     return absl::InvalidArgumentError(fmt::format(

@@ -16,9 +16,9 @@ namespace kdb::ctl {
 absl::StatusOr<uint32_t> ParseLimitedDatabase(std::string_view text);
 // Returns 0 for "0" and "none".
 absl::StatusOr<uint64_t> ParseLimitSize(std::string_view text);
-// Returns true for "evict".
-absl::StatusOr<bool> ParseWhenFull(std::string_view text);
-// Takes a standalone's "DATABASE SIZE [refuse|evict] [yes]".
+// Returns a change that has only its policy.
+absl::StatusOr<limitspb::Change> ParseWhenFull(std::string_view text);
+// Takes a standalone's "DATABASE SIZE [POLICY] [yes]". The database may be 0.
 absl::StatusOr<limitspb::Change> ParseLimitSetting(const std::string& text);
 
 // "database 2: limit 5 GiB (5368709120 bytes), evicts when full".

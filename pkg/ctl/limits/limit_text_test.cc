@@ -21,10 +21,14 @@ TEST(LimitTextTest, ASettingRefusesUnlessItSaysEvict) {
   EXPECT_EQ(ParsedLimit("db15 1.5 GB Evict"), "15 1536 true false");
   EXPECT_EQ(ParsedLimit("2:5Gi:evict:yes"), "2 5120 true true");
   EXPECT_EQ(ParsedLimit("2 none"), "2 0 false false");
+  EXPECT_EQ(ParsedLimit("0 1gb evict-any"), "0 1024 true false");
+  EXPECT_EQ(ParseLimitSetting("0 1gb evict-any").value().eviction(), limitspb::ANY);
+  EXPECT_EQ(ParseWhenFull("Evict-Volatile").value().eviction(), limitspb::ONLY_EXPIRING);
 }
 
 TEST(LimitTextTest, ErrorsNameTheCause) {
-  EXPECT_THAT(ParsedLimit("0 1gb"), HasSubstr("database 0 cannot have a limit"));
+  EXPECT_THAT(ParseLimitedDatabase("0").status().ToString(),
+              HasSubstr("database 0 cannot have a limit"));
   EXPECT_THAT(ParsedLimit("258 1gb"), HasSubstr("no database 258"));
   EXPECT_THAT(ParsedLimit("2 500"), HasSubstr("write the unit"));
   EXPECT_THAT(ParsedLimit("2 evict"), HasSubstr("a size is"));

@@ -35,8 +35,11 @@ Options:
   --bind HOST...        Addresses of that port; *: all [127.0.0.1 ::1] (env KDB_BIND)
   --password-file FILE  File with the password (env KDB_PASSWORD_FILE); or set KDB_PASSWORD
   --maxmemory SIZE      Memory to size the caches for [the container's limit]
-  --database-limit DATABASE SIZE [refuse|evict] [yes]
-                        Limit one of the databases 1 to 15, as in 2 5gb evict; may be repeated.
+  --maxmemory-policy POLICY
+                        With allkeys-* or volatile-*, each database evicts random keys above
+                        --maxmemory [noeviction]
+  --database-limit DATABASE SIZE [refuse|evict-any|evict-volatile|evict] [yes]
+                        Limit one database, as in 2 5gb evict-any; may be repeated.
                         The limit is stored; the size none removes it. The word yes confirms a
                         limit that affects stored keys
   --disable-commands LIST
@@ -77,6 +80,14 @@ absl::StatusOr<uint16_t> ParsePortOf(std::string_view name, const std::string& t
 absl::StatusOr<uint64_t> ParseMaxMemory(const std::string& text) {
   if (absl::StatusOr<uint64_t> bytes = ParseSize(text); bytes.ok()) return bytes;
   return absl::InvalidArgumentError("--maxmemory must be a size such as 256mb or 2gb");
+}
+
+absl::StatusOr<std::optional<limitspb::Eviction>> ParseMaxMemoryPolicy(const std::string& text) {
+  if (absl::StartsWithIgnoreCase(text, "allkeys-")) return limitspb::ANY;
+  if (absl::StartsWithIgnoreCase(text, "volatile-")) return limitspb::ONLY_EXPIRING;
+  if (absl::EqualsIgnoreCase(text, "noeviction")) return std::nullopt;
+  return absl::InvalidArgumentError(
+      "--maxmemory-policy must be noeviction, or begin with allkeys- or volatile-");
 }
 
 absl::Status AddDatabaseLimit(const std::vector<std::string>& values, StandaloneOptions* options) {
@@ -144,9 +155,8 @@ absl::StatusOr<bool> ApplyValue(const std::string& name, const std::string& valu
     o->password_file = value;
   } else if (name == "maxmemory") {
     KDB_ASSIGN_OR_RETURN(o->max_memory, ParseMaxMemory(value));
-    if (o->max_memory != 0) {
-      o->notes.emplace_back("maxmemory only sizes the caches: to evict keys, use --database-limit");
-    }
+  } else if (name == "maxmemory-policy") {
+    KDB_ASSIGN_OR_RETURN(o->eviction, ParseMaxMemoryPolicy(value));
   } else if (name == "maxclients") {
     uint32_t clients = 0;
     if (!absl::SimpleAtoi(value, &clients)) {
@@ -239,6 +249,10 @@ absl::Status ApplyDirectives(std::vector<Directive> directives, StandaloneOption
     const absl::Status status = ApplyDirective(directive, options, &needless);
     if (!status.ok())
       return directive.origin.empty() ? status : WithContext(directive.origin, status);
+  }
+  if (options->max_memory != 0 && !options->eviction) {
+    options->notes.emplace_back(
+        "with the policy noeviction, maxmemory only sizes the caches, and data may be larger");
   }
   if (!options->disabled_commands.empty()) {
     options->notes.push_back(

@@ -41,6 +41,7 @@ struct StandaloneOptions {
   std::string password;        // of --requirepass
   std::string password_file;
   uint64_t max_memory = 0;                      // bytes; 0: not given
+  std::optional<limitspb::Eviction> eviction;   // of --maxmemory-policy; nullopt: noeviction
   std::optional<std::string> key_events;        // of --notify-keyspace-events
   std::map<uint32_t, limitspb::Change> limits;  // of --database-limit, by database
   std::set<std::string> disabled_commands;      // full names in lower case

@@ -41,7 +41,7 @@ TEST(StandaloneArguments, TakeThoseOfRedis) {
   EXPECT_EQ(options->max_memory, 256u << 20);
   EXPECT_EQ(options->log_level, "warn");
   EXPECT_THAT(options->proxy_flags, ElementsAre("--max-clients=50"));
-  EXPECT_THAT(options->notes, ElementsAre(HasSubstr("to evict keys, use --database-limit"),
+  EXPECT_THAT(options->notes, ElementsAre(HasSubstr("maxmemory only sizes the caches"),
                                           HasSubstr("appendonly, save have no effect")));
 }
 
@@ -78,7 +78,7 @@ TEST(StandaloneArguments, AreRefusedWithTheCauseButWithoutThePassword) {
       {{"secret"}, "needs one value"},
       {{"--port", "0"}, "from 1 to 65535"},
       {{"--port", "65536"}, "from 1 to 65535"},
-      {{"--database-limit", "0", "1gb"}, "database 0 cannot have a limit"},
+      {{"--database-limit", "16", "1gb"}, "there is no database 16"},
       {{"--maxmemory", "99999999999gb"}, "must be a size"},
       {{"--password-file", ""}, "needs a file"},
       {{"--notify-keyspace-events", "secret!"}, "letters such as"},

@@ -58,10 +58,15 @@ absl::StatusOr<std::optional<StandaloneState>> ReadStandaloneState(FileSystem& f
                     fmt::format("is damaged: replace its content with {}", kNewStandaloneJson));
   }
   if (json["internal_port"].get<uint64_t>() > kHighestStoredPort) json["internal_port"] = 0;
+  std::optional<MemoryLimit> memory_limit;
+  if (json["maxmemory"].is_number_unsigned()) {
+    memory_limit = {json["maxmemory"].get<uint64_t>(), json["maxmemory_volatile"] == true};
+  }
   return StandaloneState{.release = json["release"].get<std::string>(),
                          .formed = json["formed"].get<bool>(),
                          .importing = json["importing"] == true,
-                         .internal_port = json["internal_port"].get<uint16_t>()};
+                         .internal_port = json["internal_port"].get<uint16_t>(),
+                         .memory_limit = memory_limit};
 }
 
 absl::Status CheckHasNoOtherData(FileSystem& fs, const std::string& dir) {
@@ -226,6 +231,7 @@ absl::Status StandaloneDir::Begin(uint16_t internal_port) {
   KDB_ASSIGN_OR_RETURN(const bool may_have_keys, fs_->Exists(dir_ + "/kv/birth"));
   KDB_RETURN_IF_ERROR(may_have_keys ? SetAside() : RemoveServerDirs());
   state_.importing = !dump_.empty();
+  state_.memory_limit = MemoryLimit();
   return Save();
 }
 
@@ -275,6 +281,11 @@ absl::Status StandaloneDir::MarkFormed(bool finalized) {
   return Save();
 }
 
+absl::Status StandaloneDir::RecordMemoryLimit(const MemoryLimit& limit) {
+  state_.memory_limit = limit;
+  return Save();
+}
+
 absl::Status StandaloneDir::Save() {
   const InternalPorts ports{state_.internal_port};
   // The addresses are for people and their scripts.
@@ -282,6 +293,10 @@ absl::Status StandaloneDir::Save() {
                       {"formed", state_.formed},     {"internal_port", state_.internal_port},
                       {"meta", ports.meta()},        {"kv_api", ports.kv_api()}};
   if (state_.importing) json["importing"] = true;
+  if (state_.memory_limit) {
+    json["maxmemory"] = state_.memory_limit->bytes;
+    json["maxmemory_volatile"] = state_.memory_limit->only_expiring;
+  }
   const std::string path = dir_ + kStandaloneJson, text = json.dump(2) + "\n";
   // A restart then needs no room here, which matters on a full disk.
   if (const auto old = ReadFile(*fs_, path); old.ok() && *old == text) return absl::OkStatus();

@@ -18,12 +18,14 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "pkg/ctl/standalone/arguments.h"
+#include "pkg/ctl/standalone/memory_limit.h"
 #include "pkg/env/file_system.h"
 
 namespace kdb::ctl {
@@ -33,6 +35,9 @@ struct StandaloneState {
   bool formed = false;
   bool importing = false;
   uint16_t internal_port = 0;  // the base of InternalPorts; 0: it never ran
+  // The limit that maxmemory has last given to the databases. It is nullopt in a directory from
+  // before release 0.9.0, whose keys must not become evictable by an upgrade.
+  std::optional<MemoryLimit> memory_limit = std::nullopt;
 };
 
 // Not thread-safe.
@@ -59,6 +64,8 @@ class StandaloneDir {
   absl::Status AbandonImport();
   // Call it before the proxy starts for clients, and again when an upgrade is finalized.
   absl::Status MarkFormed(bool finalized = true);
+  // Call it once all databases have the limit.
+  absl::Status RecordMemoryLimit(const MemoryLimit& limit);
 
  private:
   StandaloneDir(FileSystem& fs, std::string dir, std::string release, StandaloneState state,

@@ -137,8 +137,9 @@ absl::StatusOr<limitspb::SetReply> Formation::SetLimit(const limitspb::Change& c
   KDB_RETURN_IF_ERROR(retry_([&]() -> absl::Status {
     KDB_ASSIGN_OR_RETURN(const metapb::QueryReply meta, meta_.Query(kFormationCall));
     reply = limits_.Set(meta.catalog(), change, kSetLimitCall);
-    const bool gives_up =
-        absl::IsResourceExhausted(reply.status()) || std::chrono::steady_clock::now() >= deadline;
+    const bool gives_up = (absl::IsUnimplemented(reply.status()) && !finalized_) ||
+                          absl::IsResourceExhausted(reply.status()) ||
+                          std::chrono::steady_clock::now() >= deadline;
     return gives_up ? absl::OkStatus() : reply.status();
   }));
   return reply;
@@ -147,20 +148,37 @@ absl::StatusOr<limitspb::SetReply> Formation::SetLimit(const limitspb::Change& c
 absl::StatusOr<std::vector<limitspb::Database>> Formation::Limits() {
   KDB_ASSIGN_OR_RETURN(const metapb::QueryReply meta, meta_.Query(kFormationCall));
   std::vector<limitspb::Database> limited;
-  for (uint32_t number = 1; number <= shard::kLastDatabase; ++number) {
+  for (uint32_t number = 0; number <= shard::kLastDatabase; ++number) {
     KDB_ASSIGN_OR_RETURN(const auto database, limits_.Get(meta.catalog(), number, kFormationCall));
     if (database.max_bytes() != 0) limited.push_back(database);
   }
   return limited;
 }
 
+absl::StatusOr<std::vector<limitspb::Database>> Formation::AwaitLimits() {
+  const auto deadline = std::chrono::steady_clock::now() + kSetLimitCall;
+  absl::StatusOr<std::vector<limitspb::Database>> limited;
+  KDB_RETURN_IF_ERROR(retry_([&] {
+    limited = Limits();
+    return std::chrono::steady_clock::now() < deadline ? limited.status() : absl::OkStatus();
+  }));
+  return limited;
+}
+
+absl::StatusOr<limitspb::Database> Formation::Describe(uint32_t database) {
+  KDB_ASSIGN_OR_RETURN(const metapb::QueryReply meta, meta_.Query(kFormationCall));
+  return limits_.Get(meta.catalog(), database, kSetLimitCall, /*estimate=*/true);
+}
+
 absl::Status CheckNoUnwantedCache(const limitspb::Change& change, const absl::Status& failure,
                                   const absl::StatusOr<std::vector<limitspb::Database>>& stored) {
-  if (change.evicts() && change.max_bytes() != 0) return absl::OkStatus();
+  if (change.evicts() && change.eviction() == limitspb::ANY) return absl::OkStatus();
   const auto evicts = [&](const limitspb::Database& database) {
-    return database.number() == change.number() && database.evicts();
+    return database.number() == change.number() &&
+           shard::EvictionRank(database) > shard::EvictionRank(change);
   };
-  if (stored.ok() && std::ranges::none_of(*stored, evicts)) return absl::OkStatus();
+  if (stored.ok() ? std::ranges::none_of(*stored, evicts) : change.evicts())
+    return absl::OkStatus();
   return absl::FailedPreconditionError(fmt::format(
       "--database-limit: database {} {} a cache, because the change failed ({}). Remove the cause, "
       "or start without this option to keep the stored limit",

@@ -39,6 +39,10 @@ class Formation {
   absl::StatusOr<limitspb::SetReply> SetLimit(const limitspb::Change& change);
   // Returns the databases that have a limit. It tries only once.
   absl::StatusOr<std::vector<limitspb::Database>> Limits();
+  // The same with retries.
+  absl::StatusOr<std::vector<limitspb::Database>> AwaitLimits();
+  // Also estimates the size of a database without a limit.
+  absl::StatusOr<limitspb::Database> Describe(uint32_t database);
 
  private:
   absl::Status AwaitStarted();

@@ -36,8 +36,7 @@ constexpr RedisSettings kNeedlessSettings[] = {
     {"append* save rdb* aof-* auto-aof-* no-appendfsync-on-rewrite stop-writes-on-bgsave-error "
      "shutdown-*",
      "every write is on disk before its reply"},
-    {"maxmemory-* lfu-*",
-     "only --database-limit makes a database evict, and data may be larger than memory"},
+    {"maxmemory-* lfu-*", "a cache evicts random keys, and data may be larger than memory"},
     {"protected-mode", "--bind and the password decide which clients get in"},
     {"daemonize supervised pidfile logfile log-* syslog-* always-show-logo set-proc-title "
      "proc-title-template crash-* hide-user-data-from-log",
@@ -58,7 +57,8 @@ constexpr RedisSettings kNeedlessSettings[] = {
 };
 
 constexpr char kSuggestedSettings[] =
-    "dir port bind password-file maxmemory database-limit disable-commands log-level internal-port "
+    "dir port bind password-file maxmemory maxmemory-policy database-limit disable-commands "
+    "log-level internal-port "
     "binaries accept-data-loss kv-flag proxy-flag requirepass maxclients notify-keyspace-events "
     "finalize-after dbfilename include appendonly save help version";
 
@@ -76,6 +76,7 @@ bool IsDefault(const Directive& directive, std::string_view password) {
     std::vector<std::string> rules = directive.values;
     std::erase(rules, "sanitize-payload");
     std::erase(rules, "&*");
+    std::erase(rules, "alldbs");
     // CONFIG REWRITE repeats requirepass here.
     if (!password.empty())
       std::ranges::replace(rules, "#" + acl::HashPassword(password), std::string("nopass"));

@@ -20,12 +20,12 @@
 #include "pkg/base/text.h"
 #include "pkg/ctl/demo/probe.h"
 #include "pkg/ctl/demo/supervisor.h"
-#include "pkg/ctl/limits/limit_text.h"
 #include "pkg/ctl/printable.h"
 #include "pkg/ctl/standalone/client_port.h"
 #include "pkg/ctl/standalone/directory.h"
 #include "pkg/ctl/standalone/formation.h"
 #include "pkg/ctl/standalone/health.h"
+#include "pkg/ctl/standalone/limits.h"
 #include "pkg/ctl/standalone/password.h"
 #include "pkg/ctl/standalone/plan.h"
 #include "pkg/ctl/terminal.h"
@@ -212,7 +212,9 @@ class Standalone {
       logger_->info("{}", line);
       if (line.starts_with(import.name + ": ")) cause = line;
     }
-    if (supervisor_->LastEnd(import.name) == "exit code 0") return absl::OkStatus();
+    if (supervisor_->LastEnd(import.name) == "exit code 0") {
+      return CheckImportFits(formation, plan_.options);
+    }
     return absl::FailedPreconditionError(fmt::format(
         "{}; to start empty, or to give flags to kdb-backup import, move the file away", cause));
   }
@@ -265,7 +267,7 @@ class Standalone {
     KDB_ASSIGN_OR_RETURN(const metapb::UsersReply users, formation.Users());
     KDB_ASSIGN_OR_RETURN(const std::string redefined,
                          CheckDefaultUser(users, !passwords_.empty(), plan_.ports.meta()));
-    KDB_RETURN_IF_ERROR(ApplyLimits(formation));
+    KDB_RETURN_IF_ERROR(ApplyLimits(formation, plan_.options, *dir_, logger_));
     supervisor_->Add({plan_.Proxy(formation.cluster_id())});
     const StandaloneHealth::Target target = {
         .ports = plan_.ports,
@@ -281,7 +283,7 @@ class Standalone {
       logger_->warn("writes fail: {}", std::string(health.message()));
       return absl::OkStatus();
     }));
-    if (resumes) LogStoredLimits(formation);
+    if (resumes) LogStoredLimits(formation, plan_.options, *dir_, logger_);
     if (!redefined.empty()) {
       logger_->warn("{}", redefined);
     } else if (!HasPassword()) {
@@ -291,38 +293,6 @@ class Standalone {
     logger_->info("* Ready to accept connections on {}, after {} ms", fmt::join(plan_.listen, " "),
                   (Now() - started_) / std::chrono::milliseconds(1));
     return absl::OkStatus();
-  }
-
-  absl::Status ApplyLimits(Formation& formation) const {
-    for (const auto& [number, change] : plan_.options.limits) {
-      const absl::StatusOr<limitspb::SetReply> reply = formation.SetLimit(change);
-      if (absl::IsCancelled(reply.status())) return reply.status();
-      if (!reply.ok()) {
-        KDB_RETURN_IF_ERROR(CheckNoUnwantedCache(change, reply.status(), formation.Limits()));
-        logger_->warn("the limit of database {} stays as it was ({}): use kdbctl database set",
-                      number, std::string(reply.status().message()));
-      } else if (reply->outcome() == limitspb::SetReply::DONE) {
-        logger_->info("{}", DescribeLimit(reply->database()));
-      } else {
-        return absl::FailedPreconditionError(fmt::format(
-            "--database-limit: {}. If you want that, start once with the word yes after its values",
-            reply->reason()));
-      }
-    }
-    return absl::OkStatus();
-  }
-
-  // People may expect that a limit ends with its option.
-  void LogStoredLimits(Formation& formation) const {
-    const auto limited = formation.Limits();
-    if (!limited.ok()) {
-      return logger_->info("cannot list the limits of databases: {}", limited.status().ToString());
-    }
-    for (const limitspb::Database& database : *limited) {
-      if (plan_.options.limits.contains(database.number())) continue;
-      logger_->info("{}; that is stored, and --database-limit {} none removes it",
-                    DescribeLimit(database), database.number());
-    }
   }
 
   // The setting is durable, so a start that cannot repeat it goes on with a warning.

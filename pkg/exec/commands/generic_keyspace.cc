@@ -77,11 +77,18 @@ absl::StatusOr<DatabaseLimit> LimitAfterFlush(const Environment& env, uint8_t da
   return DatabaseLimit{.max_bytes = record.limit.max_bytes,
                        .evicts = record.limit.evicts,
                        .evicted_keys = record.limit.evicted_keys,
-                       .revision = *env.rev};
+                       .revision = *env.rev,
+                       .eviction = record.limit.eviction};
 }
 
 absl::Status FlushDatabase(Environment& env, uint8_t database) {
-  if (database == 0) return FlushDatabase0(env);
+  if (database == 0 && !env.limited[0]) return FlushDatabase0(env);
+  if (database == 0) {
+    KDB_ASSIGN_OR_RETURN(const DatabaseLimit limit, LimitAfterFlush(env, 0));
+    KDB_RETURN_IF_ERROR(FlushDatabase0(env));
+    WriteDatabase(env, 0, {.flushed = RevOfFlush(env), .limit = limit});
+    return absl::OkStatus();
+  }
   KDB_ASSIGN_OR_RETURN(const auto filled, FilledPartitions(env, database));
   for (const auto& [partition, keys, expires] : filled) {
     Uncount(env, partition.slot, keys, expires);

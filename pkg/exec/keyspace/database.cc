@@ -14,6 +14,7 @@ namespace {
 constexpr int kBucketShift = 48 - 12;  // the top 12 bits of hash48
 constexpr uint8_t kEvictsFlag = 1;
 constexpr uint8_t kFullFlag = 2;
+constexpr int kEvictionShift = 2;
 // It bounds the changes that a leader has to remember until it measures them.
 constexpr uint64_t kMostUnmeasuredBytes = 64 << 20;
 
@@ -21,10 +22,8 @@ absl::Status BadRecordOf(uint8_t database) {
   return DamageError("a record of database " + std::to_string(database) + " is damaged");
 }
 
-std::string DatabaseKey(uint8_t database) {
-  std::string key;
-  RecordPrefix({shard::SlotOfDatabase(database), database}, RecordKind::kDatabase, &key);
-  return key;
+uint64_t AllowanceBelow(uint64_t ceiling, uint64_t used_bytes) {
+  return std::min(ceiling - std::min(ceiling, used_bytes), kMostUnmeasuredBytes);
 }
 
 std::string BucketKey(const Environment& env, Partition partition, std::string_view user_key) {
@@ -69,8 +68,18 @@ SlotSet SlotsOf(redis::DatabaseSet databases) {
 }
 
 uint64_t DatabaseLimit::allowance() const {
-  const uint64_t ceiling = max_bytes + max_bytes / 8;
-  return std::min(ceiling - std::min(ceiling, used_bytes), kMostUnmeasuredBytes);
+  return AllowanceBelow(max_bytes + max_bytes / 8, used_bytes);
+}
+
+// BullMQ keeps finished jobs, so a queue grows while it drains.
+uint64_t DatabaseLimit::drain_allowance() const {
+  return AllowanceBelow(max_bytes + max_bytes / 2, used_bytes);
+}
+
+std::string DatabaseKey(uint8_t database) {
+  std::string key;
+  RecordPrefix({shard::SlotOfDatabase(database), database}, RecordKind::kDatabase, &key);
+  return key;
 }
 
 bool DecodeDatabase(std::string_view bytes, DatabaseRecord* record) {
@@ -85,8 +94,10 @@ bool DecodeDatabase(std::string_view bytes, DatabaseRecord* record) {
                    .used_bytes = in.Varint(),
                    .unmeasured_bytes = in.Varint(),
                    .evicted_keys = in.Varint(),
-                   .revision = in.Varint()};
-  return in.done() && record->limit.max_bytes != 0 && flags <= (kEvictsFlag | kFullFlag);
+                   .revision = in.Varint(),
+                   .eviction = static_cast<shard::Eviction>(flags >> kEvictionShift)};
+  return in.done() && record->limit.max_bytes != 0 &&
+         record->limit.eviction <= shard::Eviction::kOnlyExpiring;
 }
 
 bool IsLimitRecord(std::string_view key, std::string_view value) {
@@ -104,6 +115,20 @@ absl::StatusOr<DatabaseRecord> DatabaseRecordOf(const storage::Reader& reader, u
   return record;
 }
 
+absl::StatusOr<DatabaseRecord> CountedRecordOf(const storage::Reader& reader,
+                                               const KeyCounts& counts, uint8_t database) {
+  KDB_ASSIGN_OR_RETURN(DatabaseRecord record, DatabaseRecordOf(reader, database));
+  for (shard::Slot slot = 0; database == 0 && slot < shard::kSlots; ++slot) {
+    record.keys += counts.Keys(slot);
+    record.expires += counts.Expires(slot);
+    if (shard::DatabaseIn(slot) == 0 || counts.Keys(slot) == 0) continue;
+    KDB_ASSIGN_OR_RETURN(const auto other, DatabaseRecordOf(reader, shard::DatabaseIn(slot)));
+    record.keys -= other.keys;
+    record.expires -= other.expires;
+  }
+  return record;
+}
+
 absl::StatusOr<std::optional<DatabaseRecord>> ReadDatabase(const Environment& env,
                                                            uint8_t database) {
   if (database == 0 || env.level < kCollectionLevel) return std::nullopt;
@@ -116,10 +141,13 @@ absl::StatusOr<std::optional<DatabaseRecord>> ReadDatabase(const Environment& en
 }
 
 void WriteDatabase(Environment& env, uint8_t database, const DatabaseRecord& record) {
+  if (database == 0 && record.limit.max_bytes == 0) return env.writer->Delete(DatabaseKey(0));
   std::string bytes;
-  for (const uint64_t v : {record.keys, record.expires, record.flushed}) AppendVarint(bytes, v);
+  for (const uint64_t v : {record.keys, record.expires}) AppendVarint(bytes, database == 0 ? 0 : v);
+  AppendVarint(bytes, record.flushed);
   if (const DatabaseLimit& limit = record.limit; limit.max_bytes != 0) {
-    bytes += static_cast<char>((limit.evicts ? kEvictsFlag : 0) | (limit.full ? kFullFlag : 0));
+    bytes += static_cast<char>((limit.evicts ? kEvictsFlag : 0) | (limit.full ? kFullFlag : 0) |
+                               static_cast<uint8_t>(limit.eviction) << kEvictionShift);
     for (const uint64_t v : {limit.max_bytes, limit.used_bytes, limit.unmeasured_bytes,
                              limit.evicted_keys, limit.revision}) {
       AppendVarint(bytes, v);

@@ -12,6 +12,7 @@
 #include "pkg/exec/executor.h"
 #include "pkg/exec/keyspace/encoding.h"
 #include "pkg/redis/databases.h"
+#include "pkg/shard/database_limit.h"
 #include "pkg/shard/prefix.h"
 
 namespace kdb::exec {
@@ -37,18 +38,28 @@ struct DatabaseLimit {
   uint64_t unmeasured_bytes = 0;  // the memory of the growing ops since then
   uint64_t evicted_keys = 0;
   uint64_t revision = 0;  // the rev of the last measurement, flush or change of the limit
+  shard::Eviction eviction = shard::Eviction::kExpiringFirst;
 
   bool exceeded() const { return used_bytes > max_bytes; }
   // Writers wait once `unmeasured_bytes` has reached this.
   uint64_t allowance() const;
+  // The same for the ops that a full database admits. 0: those ops must lower the number of keys.
+  uint64_t drain_allowance() const;
 };
 
+// The record of database 0 has no counts, and exists only while that database has a limit.
 struct DatabaseRecord {
   uint64_t keys = 0;
   uint64_t expires = 0;
   uint64_t flushed = 0;  // the rev before its last FLUSHDB or FLUSHALL
   DatabaseLimit limit = {};
+
+  // Whether the policy allows the eviction of some key.
+  bool can_evict() const {
+    return limit.evicts && (limit.eviction != shard::Eviction::kOnlyExpiring || expires > 0);
+  }
 };
+std::string DatabaseKey(uint8_t database);
 // False: the bytes are damaged.
 bool DecodeDatabase(std::string_view bytes, DatabaseRecord* record);
 // nullopt: the database has never had a key or a limit, or it is database 0.
@@ -56,6 +67,9 @@ absl::StatusOr<std::optional<DatabaseRecord>> ReadDatabase(const Environment& en
                                                            uint8_t database);
 // The same, but a missing record is an empty one.
 absl::StatusOr<DatabaseRecord> DatabaseRecordOf(const storage::Reader& reader, uint8_t database);
+// The same, with the counts of database 0 too.
+absl::StatusOr<DatabaseRecord> CountedRecordOf(const storage::Reader& reader,
+                                               const KeyCounts& counts, uint8_t database);
 // Whether this is the record of a database with a limit. Only groups from kLimitLevel on read it.
 bool IsLimitRecord(std::string_view key, std::string_view value);
 void WriteDatabase(Environment& env, uint8_t database, const DatabaseRecord& record);

@@ -249,18 +249,18 @@ void Keyspace::Erase(const Entry& entry) {
 }
 
 absl::StatusOr<Keyspace::Evicted> Keyspace::Evict(std::string_view key, KeySizer& sizer) {
-  const uint8_t database = sizer.partition().database;
+  const uint8_t database = sizer.database();
   Entry entry;
   KDB_RETURN_IF_ERROR(Load(key, database, &entry));
   if (!entry.found_) return Evicted();
-  KDB_ASSIGN_OR_RETURN(const uint64_t bytes, sizer.SizeOf(key, entry.record_));
+  KDB_ASSIGN_OR_RETURN(const KeySize size, sizer.SizeOf(key, entry.record_));
   if (Expired(entry.head_)) {
     KDB_RETURN_IF_ERROR(FindForWrite(key, database, &entry));
-    return Evicted{.bytes = bytes};
+    return Evicted{.bytes = size.bytes};
   }
   Tell(redis::kEvictedEvents, "evicted", entry);
   Erase(entry, Rev());
-  return Evicted{.bytes = bytes, .was_live = true};
+  return Evicted{.bytes = size.bytes, .was_live = true};
 }
 
 // A collection's entry has no payload if its pages are gone, or belong to another key now.

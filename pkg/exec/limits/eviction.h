@@ -13,7 +13,8 @@ namespace kdb::exec {
 struct EvictionStep {
   uint64_t max_keys = 0;
   uint64_t budget_bytes = 0;  // it ends after the key that takes its memory this far
-  // The step takes only this key, and only if the key alone is larger than the limit.
+  // The leader has found this key larger than the limit. The step takes only this key, if the
+  // policy allows that.
   std::optional<std::string> oversized = {};
   // Earlier expiries come after the later ones. A step that begins where the last one ended need
   // not pass the tombstones of all earlier steps.
@@ -26,9 +27,9 @@ struct Evictions {
 };
 
 // Evicts until the size in the database's record is within the limit, and updates the record. It
-// takes the earliest expiries, or else keys from a random place of the scan index. It does nothing
+// takes expired keys, and then random keys by the policy (FORMAT.md, "Limits"). It does nothing
 // unless the record says that the database evicts, or while expiry is held.
-// The slot is owned and not lent.
+// The database's slots are owned and have no lock.
 absl::StatusOr<Evictions> Evict(Environment& env, uint8_t database, const EvictionStep& step,
                                 OnDueKeys on_due);
 

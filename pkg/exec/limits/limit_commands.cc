@@ -15,8 +15,9 @@ absl::Status KdbLimit(Call& call) {
     KDB_ASSIGN_OR_RETURN(record, DatabaseRecordOf(call.env.reader, call.env.database));
   }
   const DatabaseLimit& limit = record.limit;
-  const std::array<uint64_t, 4> numbers = {limit.max_bytes, limit.evicts ? 1U : 0U,
-                                           limit.used_bytes, limit.evicted_keys};
+  const uint64_t policy = limit.evicts ? 1 + static_cast<uint64_t>(limit.eviction) : 0;
+  const std::array<uint64_t, 4> numbers = {limit.max_bytes, policy, limit.used_bytes,
+                                           limit.evicted_keys};
   call.reply.Array(numbers.size());
   for (const uint64_t number : numbers) call.reply.Integer(static_cast<int64_t>(number));
   return absl::OkStatus();

@@ -57,7 +57,7 @@ void ChangedKeys::Note(const storage::Overlay& changes, uint64_t index,
   if (followed_.none()) return;
   Collector collector(*this);
   changes.AddTo(collector);
-  for (uint8_t database = 1; database < redis::kDatabases; ++database) {
+  for (uint8_t database = 0; database < redis::kDatabases; ++database) {
     if (!resting_[database] || changes_[database].empty()) continue;
     resting_.reset(database);
     before_[database] = engine.NewSnapshot();

@@ -1,4 +1,4 @@
-// Measures the live bytes of one of the databases 1 to 15, outside the log.
+// Measures the live bytes of one database, outside the log.
 #pragma once
 
 #include <cstdint>
@@ -12,6 +12,7 @@
 #include "absl/status/statusor.h"
 #include "pkg/exec/keyspace/database.h"
 #include "pkg/kv/limits/changed_keys.h"
+#include "pkg/kv/limits/large_collections.h"
 #include "pkg/storage/engine.h"
 
 namespace kdb::kv {
@@ -34,10 +35,14 @@ class DatabaseMeter {
   absl::Status Advance(std::shared_ptr<const storage::Snapshot> snapshot, uint64_t budget_bytes);
   // Counts more keys, and reads about `budget_bytes` for that.
   absl::Status Count(uint64_t budget_bytes);
+  // Reads about `budget_bytes` of a large collection, to replace its estimate.
+  absl::Status Confirm(uint64_t budget_bytes);
 
   // False: it needs another Advance, and the following mean nothing.
   bool ready() const { return following_ && changed_.empty(); }
-  bool counting() const { return next_key_.has_value(); }
+  bool counting() const { return !counted_all_; }
+  // Whether a large collection counts too little until Confirm has read it.
+  bool doubts() const { return large_.has_unread(); }
   uint64_t bytes() const;
   // Returns the database's record in the snapshot that `bytes` describes.
   const exec::DatabaseRecord& record() const { return record_; }
@@ -47,6 +52,7 @@ class DatabaseMeter {
  private:
   absl::Status TakeChanges(std::shared_ptr<const storage::Snapshot> snapshot);
   absl::Status CompareChanges(uint64_t budget_bytes);
+  bool IsCounted(std::string_view key) const;
   void NoteSize(std::string_view key, uint64_t size);
 
   const uint8_t database_;
@@ -58,14 +64,17 @@ class DatabaseMeter {
   std::shared_ptr<const storage::Snapshot> earlier_;
   bool following_ = false;  // `changes_` has all changes since the last snapshot
   exec::DatabaseRecord record_;
-  std::optional<std::string> next_key_ = "";  // the keys below it are counted; nullopt: all are
+  // The heads below this record key are counted. nullopt: all are.
+  std::optional<std::string> next_head_ = "";
+  bool counted_all_ = false;  // and the large collections among them are confirmed
   int64_t counted_ = 0;
   int64_t inherited_ = 0;  // the record's size at the start, plus all changes
   std::map<std::string, uint64_t, std::less<>> largest_;
+  LargeCollections large_{database_, UINT64_MAX};
 };
 
 struct SizeEstimate {
-  uint64_t at_least = 0;
+  uint64_t at_least = 0;  // without the collections that were only sampled
   uint64_t likely = 0;
 };
 // For a database without a meter. It counts keys until it has read `budget_bytes`. If keys are

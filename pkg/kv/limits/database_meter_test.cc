@@ -14,7 +14,21 @@ class DatabaseMeterTest : public LimitedTest {
     EXPECT_TRUE(meter_.Count(budget_bytes).ok());
     return meter_.bytes();
   }
+  uint64_t Confirm() {
+    Advance();
+    EXPECT_TRUE(meter_.Confirm(UINT64_MAX).ok());
+    return meter_.bytes();
+  }
+  // One job in 1,000 is large.
+  void PushJobs(int jobs) {
+    Eval(
+        fmt::format("for i = {}, {} do redis.call('lpush', 'q', ('v'):rep(i % 1000 == 500 and "
+                    "1000000 or 1500)) end",
+                    jobs_ + 1, jobs_ + jobs));
+    jobs_ += jobs;
+  }
 
+  int jobs_ = 0;
   DatabaseMeter meter_{1, a_.replica.state().changed_keys()};
 };
 
@@ -44,6 +58,65 @@ TEST_F(DatabaseMeterTest, FollowsOneHugeListAmongManySmallKeys) {
 TEST_F(DatabaseMeterTest, ARareLargeElementCountsOnce) {
   Eval("for i = 1, 5000 do redis.call('rpush', 'q', ('v'):rep(i == 1234 and 500000 or 100)) end");
   EXPECT_NEAR(Advance(), 1'000'000, 50'000);
+}
+
+TEST_F(DatabaseMeterTest, ASampleThatMisleadsIsNeverBelieved) {
+  constexpr double kTrueBytes = 20'000 * 1500 + 20 * 1'000'000;
+  for (int part = 0; part < 20; ++part) PushJobs(1000);
+  LogLimit(a_, {.database = 1, .max_bytes = 16 << 20});
+  EXPECT_EQ(Advance(), 1 << 20);
+  EXPECT_TRUE(meter_.doubts());
+  EXPECT_NEAR(Confirm(), kTrueBytes, kTrueBytes / 20);
+  EXPECT_LT(MeasurementOf(a_).used_bytes, 0.7 * kTrueBytes)
+      << "the sample must miss the large jobs";
+  for (int turn = 0; turn < 30; ++turn) {
+    PushJobs(37);
+    Run("RPOP q 37");
+    EXPECT_NEAR(turn % 10 == 0 ? Confirm() : Advance(), kTrueBytes, kTrueBytes / 20);
+  }
+  Run("DEL q");
+  EXPECT_EQ(Advance(), 0);
+}
+
+TEST_F(DatabaseMeterTest, ASampleThatIsTwentyTimesTooLargeNeverCounts) {
+  PushJobs(400);
+  const std::shared_ptr<const storage::Snapshot> snapshot = a_.replica.engine().NewSnapshot();
+  exec::KeySize sample = exec::KeySizer(*snapshot, 1).SizeOf("q").value();
+  sample.bytes *= 20;
+  LargeCollections large(1, /*threshold=*/1 << 20);
+  EXPECT_EQ(large.Note("q", sample), 1 << 20);
+  EXPECT_NEAR(large.Read(snapshot, UINT64_MAX).value().value().bytes, 600'000, 20'000);
+  EXPECT_NEAR(large.Note("q", sample), 600'000, 20'000);
+}
+
+TEST_F(DatabaseMeterTest, SmallElementsAreNotScaledLikeTheLargeOnesBeforeThem) {
+  LogLimit(a_, {.database = 1, .max_bytes = 16 << 20});
+  Eval("for i = 1, 100 do redis.call('rpush', 'q', ('v'):rep(20000)) end");
+  EXPECT_NEAR(Confirm(), 2'000'000, 20'000);
+  Eval("for i = 1, 10000 do redis.call('rpush', 'q', 'v') end");
+  EXPECT_NEAR(Advance(), 2'000'000, 200'000);
+}
+
+TEST_F(DatabaseMeterTest, ARereadFindsElementsThatHaveGrown) {
+  LogLimit(a_, {.database = 1, .max_bytes = 1 << 20});
+  Eval("for i = 1, 2000 do redis.call('hset', 'h', i, ('v'):rep(100)) end");
+  const uint64_t before = Confirm();
+  Eval("for i = 1, 2000 do redis.call('hset', 'h', i, ('v'):rep(600)) end");
+  EXPECT_NEAR(Confirm(), before + 1'000'000, 50'000);
+}
+
+TEST_F(DatabaseMeterTest, Database0IsCountedAcrossItsSlots) {
+  DatabaseMeter meter(0, a_.replica.state().changed_keys());
+  auto write = [this](int key) { a_.Run(fmt::format("SET k{} {}", key, std::string(60, 'v'))); };
+  for (int key = 100; key < 200; ++key) write(key);
+  Fill(5);
+  for (int key = 200; key < 300; ++key) {
+    write(key);
+    ASSERT_TRUE(meter.Advance(a_.replica.engine().NewSnapshot(), UINT64_MAX).ok());
+    ASSERT_TRUE(meter.Count(1000).ok());
+  }
+  EXPECT_FALSE(meter.counting());
+  EXPECT_EQ(meter.bytes(), 20'000);
 }
 
 TEST_F(DatabaseMeterTest, ChangesDuringTheCountLeaveNoError) {

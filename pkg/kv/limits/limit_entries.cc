@@ -7,14 +7,14 @@
 namespace kdb::kv {
 namespace {
 
-bool MayHaveLimit(uint8_t database) { return database != 0 && database <= shard::kLastDatabase; }
-
-// Both entries begin with the database, and a byte with two flags.
+// Both entries begin with the database, and a byte with two flags. A change has its eviction above
+// those.
 struct LimitHead {
   uint8_t database;
   uint8_t flags;
 
-  bool valid() const { return MayHaveLimit(database) && flags < 4; }
+  bool valid() const { return database <= shard::kLastDatabase; }
+  shard::Eviction eviction() const { return static_cast<shard::Eviction>(flags >> 2); }
   bool first() const { return (flags & 1) != 0; }
   bool second() const { return (flags & 2) != 0; }
 };
@@ -27,6 +27,7 @@ std::string EncodeLimitHead(uint8_t database, bool first, bool second) {
 
 std::string EncodeLimitChange(const LimitChange& change) {
   std::string out = EncodeLimitHead(change.database, change.evicts, change.confirmed);
+  out.back() = static_cast<char>(out.back() | static_cast<uint8_t>(change.eviction) << 2);
   AppendVarint(out, change.max_bytes);
   AppendVarint(out, change.used_bytes);
   return out;
@@ -39,8 +40,12 @@ absl::StatusOr<LimitChange> DecodeLimitChange(std::string_view bytes) {
                            .max_bytes = in.Varint(),
                            .evicts = head.first(),
                            .confirmed = head.second(),
-                           .used_bytes = in.Varint()};
-  if (in.done() && head.valid() && change.max_bytes <= shard::kMostLimitBytes) return change;
+                           .used_bytes = in.Varint(),
+                           .eviction = head.eviction()};
+  if (in.done() && head.valid() && change.eviction <= shard::Eviction::kOnlyExpiring &&
+      change.max_bytes <= shard::kMostLimitBytes) {
+    return change;
+  }
   return absl::InvalidArgumentError("entry: the change of a limit is malformed");
 }
 
@@ -68,8 +73,8 @@ absl::StatusOr<Measurement> DecodeMeasurement(std::string_view bytes) {
                           .eviction = {.max_keys = in.Varint(), .budget_bytes = in.Varint()}};
   measurement.eviction.from_ms = static_cast<int64_t>(in.Varint());
   if (head.second()) measurement.eviction.oversized = in.LengthPrefixed();
-  if (in.done() && head.valid() && measurement.eviction.max_keys <= kMaxExpireKeys &&
-      measurement.eviction.from_ms >= 0) {
+  if (in.done() && head.valid() && head.flags < 4 &&
+      measurement.eviction.max_keys <= kMaxExpireKeys && measurement.eviction.from_ms >= 0) {
     return measurement;
   }
   return absl::InvalidArgumentError("entry: the measurement of a database is malformed");

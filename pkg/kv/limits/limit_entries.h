@@ -6,7 +6,9 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
+#include "pkg/base/apply_levels.h"
 #include "pkg/exec/limits/eviction.h"
+#include "pkg/shard/database_limit.h"
 
 namespace kdb::kv {
 
@@ -15,8 +17,15 @@ struct LimitChange {
   uint8_t database = 0;
   uint64_t max_bytes = 0;  // 0 removes the limit
   bool evicts = false;
-  bool confirmed = false;   // a database with keys may become a cache
+  bool confirmed = false;   // stored keys may become evictable
   uint64_t used_bytes = 0;  // it counts only if the database had no limit
+  shard::Eviction eviction = shard::Eviction::kExpiringFirst;
+
+  // The least apply level that knows this entry.
+  uint32_t level() const {
+    const bool is_new = database == 0 || eviction != shard::Eviction::kExpiringFirst;
+    return is_new ? kEvictionLevel : kLimitLevel;
+  }
 };
 std::string EncodeLimitChange(const LimitChange& change);
 absl::StatusOr<LimitChange> DecodeLimitChange(std::string_view bytes);
@@ -30,6 +39,8 @@ struct Measurement {
   uint64_t used_bytes = 0;
   bool overdue = false;  // a cache's writers have waited so long that an error is better
   exec::EvictionStep eviction = {};
+
+  uint32_t level() const { return database == 0 ? kEvictionLevel : kLimitLevel; }
 };
 std::string EncodeMeasurement(const Measurement& measurement);
 absl::StatusOr<Measurement> DecodeMeasurement(std::string_view bytes);

@@ -11,8 +11,8 @@
 
 namespace kdb::kv {
 
-exec::DatabaseRecord RecordOfDatabase(auto& group) {
-  return exec::DatabaseRecordOf(group.replica.engine(), 1).value();
+exec::DatabaseRecord RecordOfDatabase(auto& group, uint8_t database = 1) {
+  return exec::DatabaseRecordOf(group.replica.engine(), database).value();
 }
 
 LimitResult::Code LogLimit(auto& group, const LimitChange& change) {
@@ -20,12 +20,12 @@ LimitResult::Code LogLimit(auto& group, const LimitChange& change) {
   return DecodeLimitResult(group.Apply()).value().code;
 }
 
-Measurement MeasurementOf(auto& group) {
-  const exec::DatabaseLimit limit = RecordOfDatabase(group).limit;
-  return {.database = 1,
+Measurement MeasurementOf(auto& group, uint8_t database = 1) {
+  const exec::DatabaseLimit limit = RecordOfDatabase(group, database).limit;
+  return {.database = database,
           .revision = limit.revision,
           .unmeasured_bytes = limit.unmeasured_bytes,
-          .used_bytes = EstimateDatabase(group.replica.engine(), 1).value().likely,
+          .used_bytes = EstimateDatabase(group.replica.engine(), database).value().likely,
           .eviction = {.max_keys = kMaxExpireKeys, .budget_bytes = 4 << 20}};
 }
 

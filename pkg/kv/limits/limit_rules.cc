@@ -16,6 +16,7 @@ constexpr uint64_t kClaimantOfLimits = UINT64_MAX;
 // Otherwise a stream of rounds could keep every measurement out.
 bool TakeDatabase(uint8_t database, Ledger& ledger, exec::Environment& env) {
   const shard::Slot slot = shard::SlotOfDatabase(database);
+  if (database == 0) return env.owned.all() && ledger.book().AffectedSlots().none();
   if (!env.owned[slot]) return false;
   const exec::SlotSet slots = exec::SlotSet().set(slot);
   if (env.lent[slot]) {
@@ -28,21 +29,28 @@ bool TakeDatabase(uint8_t database, Ledger& ledger, exec::Environment& env) {
 
 }  // namespace
 
+redis::DatabaseSet LimitsInForce(redis::DatabaseSet limited, const Ownership& ownership) {
+  return limited[0] && !ownership.owned.all() ? limited.reset(0) : limited;
+}
+
 absl::StatusOr<LimitResult> ApplyLimitChange(const LimitChange& change, GroupState& state,
                                              exec::Environment& env) {
   const uint8_t database = change.database;
   if (!TakeDatabase(database, state.ledger, env)) return LimitResult{LimitResult::Code::kNotServed};
-  KDB_ASSIGN_OR_RETURN(exec::DatabaseRecord record, exec::DatabaseRecordOf(env.reader, database));
+  KDB_ASSIGN_OR_RETURN(auto record, exec::CountedRecordOf(env.reader, env.counts, database));
   exec::DatabaseLimit& limit = record.limit;
   const bool evicts = change.evicts && change.max_bytes != 0;
-  if (change.max_bytes == limit.max_bytes && evicts == limit.evicts) return LimitResult();
-  if (evicts && !limit.evicts && record.keys > 0 && !change.confirmed) {
+  const int rank = shard::EvictionRank(evicts, change.eviction);
+  const int old_rank = shard::EvictionRank(limit.evicts, limit.eviction);
+  if (change.max_bytes == limit.max_bytes && rank == old_rank) return LimitResult();
+  if (rank > old_rank && record.keys > 0 && !change.confirmed) {
     return LimitResult{LimitResult::Code::kHasKeys};
   }
   if (limit.max_bytes == 0) limit.used_bytes = change.used_bytes;
   limit.max_bytes = change.max_bytes;
   limit.evicts = evicts;
-  limit.full = !evicts && limit.exceeded();
+  limit.eviction = evicts ? change.eviction : shard::Eviction::kExpiringFirst;
+  limit.full = !record.can_evict() && limit.exceeded();
   limit.revision = ++*env.rev;
   exec::WriteDatabase(env, database, record);
   state.limited[database] = limit.max_bytes != 0;
@@ -64,8 +72,8 @@ absl::StatusOr<LimitResult> ApplyMeasurement(const Measurement& measurement, Gro
   exec::WriteDatabase(env, database, record);
   KDB_ASSIGN_OR_RETURN(const exec::Evictions evicted,
                        exec::Evict(env, database, measurement.eviction, on_due));
-  KDB_ASSIGN_OR_RETURN(record, exec::DatabaseRecordOf(env.reader, database));
-  const bool makes_room = limit.evicts && !env.hold.Holds(env.now_ms);
+  KDB_ASSIGN_OR_RETURN(record, exec::CountedRecordOf(env.reader, env.counts, database));
+  const bool makes_room = record.can_evict() && !env.hold.Holds(env.now_ms);
   limit.full = makes_room ? measurement.overdue && limit.allowance() == 0 : limit.exceeded();
   exec::WriteDatabase(env, database, record);
   return LimitResult{.evicted_keys = evicted.keys, .reached_ms = evicted.reached_ms};

@@ -8,6 +8,9 @@
 
 namespace kdb::kv {
 
+// Returns those of `limited` that apply. The limit of database 0 needs all slots in this group.
+redis::DatabaseSet LimitsInForce(redis::DatabaseSet limited, const Ownership& ownership);
+
 absl::StatusOr<LimitResult> ApplyLimitChange(const LimitChange& change, GroupState& state,
                                              exec::Environment& env);
 absl::StatusOr<LimitResult> ApplyMeasurement(const Measurement& measurement, GroupState& state,

@@ -37,11 +37,11 @@ TEST_F(RefusingTest, RefusesOnlyWhatMayGrowThatDatabase) {
 }
 
 TEST_F(RefusingTest, TakesBackWholeScriptsAndTransactions) {
-  EXPECT_THAT(Eval("redis.call('set', 'k', 1) redis.call('select', 1) redis.call('del', 'q') "
+  EXPECT_THAT(Eval("redis.call('set', 'k', 1) redis.call('select', 1) redis.call('expire', 'q', 0) "
                    "pcall(redis.pcall, 'set', 'k', 1) return 1",
                    0),
               SaysDatabaseFull());
-  wire::Op exec = TransactionOp({"DEL q", "SET k 1"});
+  wire::Op exec = TransactionOp({"EXPIRE q 0", "SET k 1"});
   exec.slots = {kSlot};
   exec.databases = {1, 1};
   EXPECT_THAT(a_.Run(exec), SaysDatabaseFull());
@@ -113,25 +113,6 @@ TEST_F(EvictingTest, WritersWaitUntilItHasEvictedDownToTheLimit) {
   EXPECT_EQ(Measure().evicted_keys, 10);
   EXPECT_EQ(Run("kdb.limit"), "*4\r\n:1000\r\n:1\r\n:1000\r\n:10\r\n");
   EXPECT_EQ(Run("SET a 1"), "+OK\r\n");
-}
-
-TEST_F(EvictingTest, TheEarliestExpiriesGoFirst) {
-  for (const char* line : {"EXPIRE k105 30", "EXPIRE k106 10", "EXPIRE k107 20"}) Run(line);
-  LogLimit(a_, {1, 1800, /*evicts=*/true});
-  EXPECT_EQ(Measure().evicted_keys, 2);
-  EXPECT_EQ(Run("EXISTS k106 k107"), ":0\r\n");
-  a_.log.now_ms += 30'000;
-  a_.log.Add(EntryKind::kExpireKeys);
-  EXPECT_EQ(Run("DBSIZE"), ":17\r\n");
-}
-
-TEST_F(EvictingTest, AStepGoesOnWhereTheLastOneEndedAndThenAround) {
-  for (const char* line : {"EXPIRE k105 30", "EXPIRE k106 10", "EXPIRE k107 20"}) Run(line);
-  Measurement step = MeasurementOf(a_);
-  step.eviction.max_keys = 2;
-  step.eviction.from_ms = kNoon + 25'000;
-  EXPECT_EQ(LogMeasurement(a_, step).reached_ms, kNoon + 10'000);
-  EXPECT_EQ(Run("EXISTS k105 k106"), ":0\r\n");
 }
 
 TEST_F(EvictingTest, AStepEndsAtItsKeysOrItsBudgetAndMayThenRefuse) {

@@ -192,7 +192,7 @@ LoanCode RunExecutor::Unpack(std::string_view bytes) {
     if (!IsSound(record) || !IsLentBy(parcel->lender, exec::SlotOfRecord(record.key))) {
       return LoanCode::kMalformed;
     }
-    if (exec::IsLimitRecord(record.key, record.value)) {
+    if (exec::IsLimitRecord(record.key, record.value) && exec::DatabaseOfRecord(record.key) != 0) {
       limited_.set(exec::DatabaseOfRecord(record.key));
     }
     reader_.Add(record);
@@ -295,7 +295,7 @@ absl::Status RunExecutor::RunOps(wire::Batch& batch, wire::BatchReplyBuilder& re
                   {.slots = &slots_, .max_written_bytes = wire::kMaxRunBytes, .refused = &refused});
   runner.MeasureWith(parts_.load);
   runner.AllowBorrowing();
-  if (by_keys()) runner.AllowLocked();
+  if (by_keys()) runner.AllowThrottling();
   absl::flat_hash_set<uint32_t> waiting_clients;
   results.Start(0, 0, now_ms_);
   for (size_t i = 0; i < batch.ops.size(); ++i) {

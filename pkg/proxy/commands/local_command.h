@@ -98,9 +98,11 @@ class LocalCall {
   // dropped with the thread.
   virtual void AskShards(const redis::Command& command, std::vector<std::string_view> args,
                          ShardsDone done) = 0;
-  // The same for a command without arguments, at the group that has the client's database. That is
-  // not database 0. `done` is dropped with the connection, so it may use Shards().
+  // The same for a command without arguments, at the group that has the client's database. It
+  // needs MayHaveLimit. `done` is dropped with the connection, so it may use Shards().
   virtual void AskDatabase(const redis::Command& command, ShardsDone done) = 0;
+  // Whether one group has all of the client's database.
+  virtual bool MayHaveLimit() const = 0;
   // Runs a command at the shard groups that its row routes it to, in database 0. `done` gets one
   // reply, or is dropped with the connection.
   virtual void TellShards(const redis::Command& command, std::vector<std::string_view> args,

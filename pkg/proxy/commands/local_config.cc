@@ -205,8 +205,7 @@ void ConfigGet(LocalCall& call) {
     };
     if (std::ranges::none_of(call.args.subspan(2), matches)) continue;
     values.emplace_back(p.name, p.get == nullptr ? std::string() : p.get(call.proxy));
-    if (p.get == nullptr || (IsOfLimit(p.name) && call.client.database != 0))
-      asked.push_back(p.name);
+    if (p.get == nullptr || (IsOfLimit(p.name) && call.MayHaveLimit())) asked.push_back(p.name);
   }
   if (asked.empty()) return WriteValues(values, call.reply);
   auto pending = std::make_shared<PendingValues>(

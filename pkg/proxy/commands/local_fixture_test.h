@@ -141,6 +141,7 @@ class LocalCommandTest::Call final : public LocalCall {
   void AskDatabase(const redis::Command& /*asked*/, ShardsDone done) override {
     done(routing::RepliesOfTexts({test_.limit_reply_}));
   }
+  bool MayHaveLimit() const override { return client.database != 0; }
   void AskShards(const redis::Command& asked, std::vector<std::string_view> with,
                  ShardsDone done) override {
     EXPECT_EQ(asked.route, redis::Route::kAllGroups);

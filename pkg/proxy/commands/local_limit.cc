@@ -6,6 +6,7 @@
 
 #include "pkg/redis/table/limit_rows.h"
 #include "pkg/resp/reply_reader.h"
+#include "pkg/shard/database_limit.h"
 
 namespace kdb::proxy {
 namespace {
@@ -23,13 +24,14 @@ absl::StatusOr<LimitSummary> SummarizeLimit(const routing::GroupReplies& replies
     return absl::InternalError("ERR a shard group's reply is malformed");
   }
   const auto number = [&](size_t i) { return static_cast<uint64_t>(reply->elements[i].integer); };
-  return LimitSummary{number(0), number(1) != 0, number(2), number(3)};
+  const bool only_expiring = number(1) == 1 + static_cast<uint64_t>(shard::Eviction::kOnlyExpiring);
+  return LimitSummary{number(0), number(1) != 0, number(2), number(3), only_expiring};
 }
 
 }  // namespace
 
 void AskLimit(LocalCall& call, absl::AnyInvocable<void(const absl::StatusOr<LimitSummary>&)> done) {
-  if (call.client.database == 0) return done(LimitSummary());
+  if (!call.MayHaveLimit()) return done(LimitSummary());
   call.AskDatabase(redis::kKdbLimit,
                    [done = std::move(done)](const routing::GroupReplies& replies) mutable {
                      done(SummarizeLimit(replies));

@@ -15,13 +15,16 @@ struct LimitSummary {
   bool evicts = false;
   uint64_t used_bytes = 0;
   uint64_t evicted_keys = 0;
+  bool only_expiring = false;
 
-  // The nearest policy of Redis: a cache may lose any key, and ignores reads.
-  std::string_view policy() const { return evicts ? "allkeys-random" : "noeviction"; }
+  // The nearest policy of Redis: a cache ignores reads.
+  std::string_view policy() const {
+    return !evicts ? "noeviction" : only_expiring ? "volatile-random" : "allkeys-random";
+  }
 };
 
-// Asks only the group that has the selected database, and none for database 0. `done` may run
-// during the call. An error's message is one for the client.
+// Asks only the group that has the selected database, and none if that can have no limit. `done`
+// may run during the call. An error's message is one for the client.
 void AskLimit(LocalCall& call, absl::AnyInvocable<void(const absl::StatusOr<LimitSummary>&)> done);
 
 }  // namespace kdb::proxy

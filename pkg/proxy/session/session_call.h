@@ -45,6 +45,9 @@ class Session::Call final : public LocalCall {
     proxy::AskDatabase(session_.thread_.router(), session_.thread_.executor(), asked,
                        client.database, std::move(if_connected));
   }
+  bool MayHaveLimit() const override {
+    return client.database != 0 || session_.thread_.router().HasOneGroup();
+  }
   void TellShards(const redis::Command& told, std::vector<std::string_view> with,
                   Done done) override {
     session_.thread_.router().Submit(told, with, session_.info_.version, session_.order_,

@@ -13,7 +13,6 @@ constexpr Command kAclSubcommands[] = {
     kServer.Other("acl|deluser", -3)
         .Level(kUserLevel)
         .Flags(kAdmin | kAclFlags)
-        .Is(kChangesUsers)
         .Doc("6.0.0", "username [username ...]",
              "Deletes users, and closes their connections at all proxies",
              "O(N) with N the number of users"),
@@ -51,7 +50,7 @@ constexpr Command kAclSubcommands[] = {
     kServer.Other("acl|setuser", -3)
         .Level(kUserLevel)
         .Flags(kAdmin | kAclFlags)
-        .Is(kHasSecrets | kChangesUsers)
+        .Is(kHasSecrets)
         .Doc("6.0.0", "username [rule [rule ...]]", "Creates or changes a user for all proxies",
              "O(N) with N the number of users"),
     kServer.Other("acl|users", 2)

@@ -5,8 +5,8 @@
 
 namespace kdb::redis {
 
-// Replies for the selected database: its limit (0: none), 1 if it evicts, its bytes, and the keys
-// that it has evicted. Like DBSIZE, it goes only to the groups that have the database.
+// Replies for the selected database: its limit (0: none), 0 or 1 + its shard::Eviction, its bytes,
+// and the keys that it has evicted. Like DBSIZE, it goes only to the groups that have the database.
 inline constexpr Command kKdbLimit = kInternal.Read("kdb.limit", 1)
                                          .Level(kLimitLevel)
                                          .Fast()

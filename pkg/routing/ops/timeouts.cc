@@ -18,6 +18,8 @@ Awaited LastAwaited(const ShardOp& op) {
       return Awaited::kRoom;
     case Setback::kMissedData:
       return Awaited::kRuns;
+    case Setback::kThrottled:
+      return Awaited::kAdmission;
     case Setback::kNone:
       break;
   }
@@ -32,9 +34,8 @@ Awaited AwaitedByParked(const ShardOp& op, const SlotRoutes& routes) {
     if (routes[slot].draining != 0) return Awaited::kFormerOwner;
   }
   const Awaited last = LastAwaited(op);
-  if (last == Awaited::kCopy || last == Awaited::kLoan) return last;
-  if (op.place == Place::kDeferred) return Awaited::kEntry;
-  return op.database != 0 && op.writes() ? Awaited::kAdmission : Awaited::kTransfer;
+  if (last == Awaited::kCopy || last == Awaited::kLoan || last == Awaited::kAdmission) return last;
+  return op.place == Place::kDeferred ? Awaited::kEntry : Awaited::kTransfer;
 }
 
 Awaited AwaitedBy(const ShardOp& op, const SlotRoutes& routes, const Groups& groups) {

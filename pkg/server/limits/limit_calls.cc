@@ -30,10 +30,13 @@ absl::StatusOr<DescribedDatabase> DescribeDatabase(const kv::ShardState& state, 
                                                    uint8_t number, bool estimate,
                                                    uint64_t new_limit = 0) {
   KDB_ASSIGN_OR_RETURN(const kv::ShardState::View view, state.NewView());
+  if (number == 0 && !view.ownership->owned.all()) return shard::CheckLimit(number);
   if (!view.ownership->records[shard::SlotOfDatabase(number)].held()) {
     return DatabaseNotServed(number);
   }
-  KDB_ASSIGN_OR_RETURN(const auto record, exec::DatabaseRecordOf(*view.snapshot, number));
+  const kv::SnapshotCounts counts(*view.snapshot, view.counts);
+  KDB_ASSIGN_OR_RETURN(const auto record, exec::CountedRecordOf(*view.snapshot, counts, number));
+  KDB_RETURN_IF_ERROR(counts.status());
   kv::SizeEstimate size{record.limit.used_bytes, record.limit.used_bytes};
   // The record's size is too low while the leader still counts a large database.
   const bool lowers =
@@ -46,6 +49,7 @@ absl::StatusOr<DescribedDatabase> DescribeDatabase(const kv::ShardState& state, 
   database.set_gid(gid);
   database.set_max_bytes(record.limit.max_bytes);
   database.set_evicts(record.limit.evicts);
+  database.set_eviction(static_cast<limitspb::Eviction>(record.limit.eviction));
   database.set_used_bytes(size.likely);
   database.set_keys(record.keys);
   database.set_evicted_keys(record.limit.evicted_keys);
@@ -67,15 +71,18 @@ absl::StatusOr<limitspb::SetReply> ReplyToChange(const limitspb::Change& change,
   limitspb::Database& database = *reply.mutable_database();
   if (result.code == kv::LimitResult::Code::kHasKeys) {
     reply.set_outcome(limitspb::SetReply::HAS_KEYS);
-    reply.set_reason(fmt::format("database {} has {} key{}, and a cache may lose any of them",
-                                 change.number(), database.keys(),
-                                 database.keys() == 1 ? "" : "s"));
+    reply.set_reason(fmt::format("database {} has {} key{}, and {}", change.number(),
+                                 database.keys(), database.keys() == 1 ? "" : "s",
+                                 database.evicts()
+                                     ? "the new policy evicts keys without an expiry sooner"
+                                     : "a cache may lose any of them"));
     return reply;
   }
   if (result.code != kv::LimitResult::Code::kDone) return DatabaseNotServed(change.number());
   const bool limited = change.max_bytes() != 0;
   database.set_max_bytes(change.max_bytes());
   database.set_evicts(limited && change.evicts());
+  database.set_eviction(database.evicts() ? change.eviction() : limitspb::EXPIRING_FIRST);
   database.set_full(limited && !change.evicts() && database.used_bytes() > change.max_bytes());
   return reply;
 }
@@ -84,7 +91,7 @@ absl::StatusOr<limitspb::SetReply> ReplyToChange(const limitspb::Change& change,
 
 absl::StatusOr<limitspb::Database> GetLimit(const kv::ShardState& state,
                                             const limitspb::GetRequest& request) {
-  KDB_RETURN_IF_ERROR(shard::CheckLimit(request.number()));
+  KDB_RETURN_IF_ERROR(shard::CheckStandaloneLimit(request.number()));
   const auto number = static_cast<uint8_t>(request.number());
   KDB_ASSIGN_OR_RETURN(const DescribedDatabase described,
                        DescribeDatabase(state, request.gid(), number, request.estimate()));
@@ -94,17 +101,25 @@ absl::StatusOr<limitspb::Database> GetLimit(const kv::ShardState& state,
 void SetLimit(const kv::ShardState& state, Proposer& proposer, const limitspb::SetRequest& request,
               SetLimitDone done) {
   const limitspb::Change& change = request.change();
-  if (absl::Status s = shard::CheckLimit(change.number(), change.max_bytes()); !s.ok()) {
+  if (absl::Status s = shard::CheckStandaloneLimit(change.number(), change.max_bytes()); !s.ok()) {
     return done(s);
   }
-  if (state.stats().apply_level < kLimitLevel) {
-    return done(
-        absl::UnimplementedError(fmt::format("limits need feature version {}", kLimitLevel)));
+  if (!limitspb::Eviction_IsValid(change.eviction())) {
+    return done(absl::InvalidArgumentError("this release does not know that eviction policy"));
   }
   const auto number = static_cast<uint8_t>(change.number());
+  kv::LimitChange entry{.database = number,
+                        .max_bytes = change.max_bytes(),
+                        .evicts = change.evicts(),
+                        .confirmed = change.confirmed(),
+                        .eviction = static_cast<shard::Eviction>(change.eviction())};
   const auto now =
       DescribeDatabase(state, request.gid(), number, /*estimate=*/true, change.max_bytes());
   if (!now.ok()) return done(now.status());
+  if (state.stats().apply_level < entry.level()) {
+    return done(absl::UnimplementedError(
+        fmt::format("this limit needs feature version {}", entry.level())));
+  }
   limitspb::SetReply reply;
   *reply.mutable_database() = now->database;
   if (!change.confirmed() && IsBelowStored(change, now->database)) {
@@ -115,10 +130,9 @@ void SetLimit(const kv::ShardState& state, Proposer& proposer, const limitspb::S
                     change.evicts() ? "evict keys" : "refuse writes"));
     return done(reply);
   }
+  entry.used_bytes = now->least_bytes;
   proposer.Propose(
-      kv::EntryKind::kSetLimit,
-      kv::EncodeLimitChange(
-          {number, change.max_bytes(), change.evicts(), change.confirmed(), now->least_bytes}),
+      kv::EntryKind::kSetLimit, kv::EncodeLimitChange(entry),
       [change, reply, done = std::move(done)](const absl::StatusOr<Payload>& result) mutable {
         done(ReplyToChange(change, std::move(reply), result));
       });

@@ -6,6 +6,7 @@
 
 #include "pkg/base/shortage.h"
 #include "pkg/base/status.h"
+#include "pkg/kv/limits/limit_rules.h"
 #include "pkg/server/limits/limit_metrics.h"
 #include "pkg/shard/database.h"
 
@@ -23,6 +24,9 @@ constexpr std::chrono::milliseconds kPatienceForCount{500};
 constexpr std::chrono::seconds kLongestWaitOfWriters{2};
 constexpr uint64_t kCountedBytesPerTick = 1 << 20;
 constexpr uint64_t kComparedBytesPerTick = 16 << 20;
+// A new large collection is read at once. One that has changed gets this at each regular
+// measurement, which is about a tenth of the time.
+constexpr uint64_t kConfirmedBytesPerTick = 4 << 20;
 constexpr size_t kMostEvictionBytes = 4 << 20;
 // A cache evicts after this many unmeasured bytes, or at the next regular measurement. So a slow
 // writer does not pay an entry for each write, and a step is short for the other databases.
@@ -30,22 +34,23 @@ constexpr uint64_t kWrittenBytesPerEviction = 64 << 10;
 
 // Whether writers wait, or soon will.
 bool IsShortOfAllowance(const exec::DatabaseLimit& limit) {
-  return !limit.full && limit.unmeasured_bytes >= limit.allowance() / 4;
+  if (!limit.full) return limit.unmeasured_bytes >= limit.allowance() / 4;
+  return limit.drain_allowance() > 0 && limit.unmeasured_bytes > limit.drain_allowance() / 4;
 }
 
-bool NeedsMeasurement(const exec::DatabaseLimit& limit, bool expiry_held) {
+bool NeedsMeasurement(const exec::DatabaseLimit& limit, bool can_evict) {
   if (IsShortOfAllowance(limit)) return true;
   if (limit.used_bytes + limit.unmeasured_bytes <= limit.max_bytes) return false;
-  if (!limit.evicts || expiry_held) return !limit.full;
+  if (!can_evict) return !limit.full;
   return limit.exceeded() || limit.unmeasured_bytes >= kWrittenBytesPerEviction;
 }
 
 // The entry stops at the limit, but it lists all of these keys first. Listing passes the tombstones
 // between them, and can cost more than deleting.
-uint64_t KeysToEvict(uint64_t used_bytes, const exec::DatabaseRecord& record) {
+uint64_t KeysToEvict(uint64_t used_bytes, uint64_t all_keys, const exec::DatabaseLimit& limit) {
   constexpr uint64_t kSpareKeys = 16;
-  const uint64_t mean = used_bytes / std::max<uint64_t>(record.keys, 1) + 1;
-  const uint64_t keys = (used_bytes - record.limit.max_bytes) / mean;
+  const uint64_t mean = used_bytes / std::max<uint64_t>(all_keys, 1) + 1;
+  const uint64_t keys = (used_bytes - limit.max_bytes) / mean;
   return keys + keys / 8 + kSpareKeys;
 }
 
@@ -90,6 +95,7 @@ struct LimitKeeper::Database {
   const Clock::Duration began;
   Clock::Duration had_allowance = began;
   Clock::Duration measure_at = began;
+  Clock::Duration confirm_at = began;
   Clock::Duration log_at = began;
   // A result comes before its changes are visible. Until then, the record still has this revision.
   uint64_t replaced_revision = 0;
@@ -118,10 +124,11 @@ void LimitKeeper::Look() {
 }
 
 absl::Status LimitKeeper::LookAtAll() {
-  const redis::DatabaseSet limited = parts_.state.stats().limited;
   KDB_ASSIGN_OR_RETURN(kv::ShardState::View newest, parts_.state.NewView());
   const View view = std::make_shared<kv::ShardState::View>(std::move(newest));
-  for (uint8_t number = 1; number < redis::kDatabases; ++number) {
+  const redis::DatabaseSet limited =
+      kv::LimitsInForce(parts_.state.stats().limited, *view->ownership);
+  for (uint8_t number = 0; number < redis::kDatabases; ++number) {
     const kv::SlotRecord& slot = view->ownership->records[shard::SlotOfDatabase(number)];
     std::unique_ptr<Database>& database = databases_[number];
     const bool keeps = limited[number] && slot.held();
@@ -135,13 +142,17 @@ absl::Status LimitKeeper::LookAtAll() {
 
 absl::Status LimitKeeper::LookAt(Database& database, const View& view) {
   const Clock::Duration now = parts_.clock.Monotonic();
-  KDB_ASSIGN_OR_RETURN(const auto record, exec::DatabaseRecordOf(*view->snapshot, database.number));
+  const kv::SnapshotCounts counts(*view->snapshot, view->counts);
+  KDB_ASSIGN_OR_RETURN(const auto record,
+                       exec::CountedRecordOf(*view->snapshot, counts, database.number));
+  KDB_RETURN_IF_ERROR(counts.status());
   const exec::DatabaseLimit& limit = record.limit;
   kv::DatabaseMeter& meter = database.meter;
   database.metrics.Show(limit);
   if (limit.allowance() > 0) database.had_allowance = now;
-  const bool held = view->hold.Holds(parts_.proposer.NowMs());
-  const bool urgent = meter.counting() || !meter.ready() || NeedsMeasurement(limit, held);
+  const bool can_evict = record.can_evict() && !view->hold.Holds(parts_.proposer.NowMs());
+  const bool urgent =
+      meter.counting() || meter.doubts() || !meter.ready() || NeedsMeasurement(limit, can_evict);
   if (urgent || limit.unmeasured_bytes > 0) busy_until_ = now + kMeasureSizeEvery;
   const bool may_log = !logging_[database.number] && limit.max_bytes != 0 &&
                        limit.revision != database.replaced_revision &&
@@ -150,17 +161,21 @@ absl::Status LimitKeeper::LookAt(Database& database, const View& view) {
   database.measure_at = now + kMeasureSizeEvery;
   KDB_RETURN_IF_ERROR(meter.Advance({view, view->snapshot.get()}, kComparedBytesPerTick));
   KDB_RETURN_IF_ERROR(meter.Count(kCountedBytesPerTick));
+  if (meter.doubts() || now >= database.confirm_at) {
+    database.confirm_at = now + kMeasureSizeEvery;
+    KDB_RETURN_IF_ERROR(meter.Confirm(kConfirmedBytesPerTick));
+  }
   const bool too_early = meter.counting() && now < database.began + kPatienceForCount;
   const bool current = meter.ready() && meter.record().limit.revision == limit.revision;
   if (!may_log || !current || too_early) return absl::OkStatus();
-  if (const auto measurement = Judge(database, held)) Log(database, *measurement);
+  if (const auto measurement = Judge(database, record.keys, can_evict)) Log(database, *measurement);
   return absl::OkStatus();
 }
 
-std::optional<kv::Measurement> LimitKeeper::Judge(Database& database, bool expiry_held) const {
+std::optional<kv::Measurement> LimitKeeper::Judge(Database& database, uint64_t all_keys,
+                                                  bool can_evict) const {
   const Clock::Duration now = parts_.clock.Monotonic();
-  const exec::DatabaseRecord& record = database.meter.record();
-  const exec::DatabaseLimit& limit = record.limit;
+  const exec::DatabaseLimit& limit = database.meter.record().limit;
   const uint64_t used = database.meter.bytes();
   kv::Measurement measurement{
       .database = database.number,
@@ -169,12 +184,16 @@ std::optional<kv::Measurement> LimitKeeper::Judge(Database& database, bool expir
       .used_bytes = used,
       .overdue = limit.full || now - database.had_allowance >= kLongestWaitOfWriters};
   const bool exceeded = used > limit.max_bytes;
-  if (exceeded && limit.evicts && !expiry_held) {
-    const uint64_t keys = std::max(KeysToEvict(used, record), database.least_keys);
+  if (exceeded && can_evict) {
+    // The collection that is being read may be larger than the limit, and must then go alone.
+    if (database.meter.doubts() && !measurement.overdue &&
+        limit.unmeasured_bytes < limit.allowance())
+      return std::nullopt;
+    const uint64_t keys = std::max(KeysToEvict(used, all_keys, limit), database.least_keys);
     measurement.eviction = {.max_keys = std::min<uint64_t>(keys, kv::kMaxExpireKeys),
                             .budget_bytes = std::min(parts_.op_memory, kMostEvictionBytes),
                             .oversized = database.meter.KeyAbove(limit.max_bytes),
-                            .from_ms = database.sweep.NextFromMs(now, record.keys)};
+                            .from_ms = database.sweep.NextFromMs(now, all_keys)};
     return measurement;
   }
   const bool differs = used != limit.used_bytes || limit.unmeasured_bytes > 0;

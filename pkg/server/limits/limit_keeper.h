@@ -51,7 +51,7 @@ class LimitKeeper {
   absl::Status LookAtAll();
   absl::Status LookAt(Database& database, const View& view);
   // Returns the entry that the database needs now, if any.
-  std::optional<kv::Measurement> Judge(Database& database, bool expiry_held) const;
+  std::optional<kv::Measurement> Judge(Database& database, uint64_t all_keys, bool can_evict) const;
   void Log(Database& database, const kv::Measurement& measurement);
 
   const Parts parts_;

@@ -8,11 +8,14 @@
 namespace kdb::determinism {
 
 void LogGenerator::AddDatabaseLimit() {
-  const auto database = static_cast<uint8_t>(1 + random_.Uniform(2));
-  const kv::LimitChange change{.database = database,
-                               .max_bytes = random_.OneIn(5) ? 0 : 200 + random_.Uniform(3000),
-                               .evicts = !random_.OneIn(3),
-                               .confirmed = !random_.OneIn(4)};
+  const bool has_policies = level() >= kEvictionLevel;
+  const auto database = static_cast<uint8_t>(has_policies && owned_.all() ? random_.Uniform(3)
+                                                                          : 1 + random_.Uniform(2));
+  kv::LimitChange change{.database = database,
+                         .max_bytes = random_.OneIn(5) ? 0 : 200 + random_.Uniform(3000),
+                         .evicts = !random_.OneIn(3),
+                         .confirmed = !random_.OneIn(4)};
+  if (has_policies) change.eviction = static_cast<shard::Eviction>(random_.Uniform(3));
   Add(kv::EntryKind::kSetLimit, kv::EncodeLimitChange(change));
   for (int turn = 0; turn < 3; ++turn) {
     const std::string key = fmt::format("cached{}", random_.Uniform(30));
@@ -21,12 +24,16 @@ void LogGenerator::AddDatabaseLimit() {
     Send({OpOf({"set", key, value, "px", ttl_ms}, database),
           OpOf({"rpush", "queue", value, value, value}, database),
           OpOf({"kdb.putback", ttl_ms, "lpush", "jobs", value}, database),
+          OpOf({"eval", "redis.call('rpop', KEYS[1]) redis.call('set', KEYS[1] .. 1, ARGV[1])", "1",
+                "queue", value},
+               database),
           OpOf({"kdb.limit"}, database)},
          1 << 20);
     AddMeasurement(database);
   }
-  if (random_.OneIn(4)) AddMove(database);
-  if (!random_.OneIn(4)) Add(kv::EntryKind::kSetLimit, kv::EncodeLimitChange({database}));
+  if (database != 0 && random_.OneIn(4)) AddMove(database);
+  if (database == 0 || !random_.OneIn(4))
+    Add(kv::EntryKind::kSetLimit, kv::EncodeLimitChange({database}));
 }
 
 void LogGenerator::AddMeasurement(uint8_t database) {

@@ -72,7 +72,7 @@ class LimitRun {
 
   static std::string Key(int turn) { return fmt::format("k{:04}", turn); }
   static std::string LimitReply(uint8_t database) {
-    return fmt::format("*4\r\n:{}\r\n:{:d}\r\n", kLimit, database == kCache);
+    return fmt::format("*4\r\n:{}\r\n:{:d}\r\n", kLimit, database == kCache ? 2 : 0);
   }
   static bool IsNearLimit(const std::string& dbsize, int least) {
     const int keys = dbsize.starts_with(':') ? std::stoi(dbsize.substr(1)) : -1;
@@ -81,7 +81,10 @@ class LimitRun {
 
   // Only the owner's entry has an effect.
   void SetLimit(uint8_t database) {
-    const std::string body = kv::EncodeLimitChange({database, kLimit, database == kCache});
+    const std::string body = kv::EncodeLimitChange({.database = database,
+                                                    .max_bytes = kLimit,
+                                                    .evicts = database == kCache,
+                                                    .eviction = shard::Eviction::kAny});
     for (int tries = 0; tries < 100; ++tries) {
       if (client_.Ask({"kdb.limit"}, database).starts_with(LimitReply(database))) return;
       for (const auto& group : cluster_.groups()) {
@@ -127,7 +130,11 @@ class LimitRun {
   void Consume() {
     if (jobs_.empty()) return;
     client_.Expect({"exists", jobs_.front()}, ":1\r\n", kQueue);
-    const std::string reply = client_.Ask({"del", jobs_.front()}, kQueue);
+    // Like a worker's script, it also writes.
+    const std::string reply = client_.Ask(
+        {"eval", "redis.call('set', 'last', 1) return redis.call('del', KEYS[1], 'last')", "1",
+         jobs_.front()},
+        kQueue);
     if (!reply.starts_with(':')) world_.Problem("a deletion got " + reply);
     jobs_.pop_front();
   }
