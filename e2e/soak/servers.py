@@ -11,11 +11,11 @@ from e2e.harness import Test, deployment, namespaces, procfs
 from e2e.harness.cluster import PATIENT_SYNCS
 from e2e.harness.deployment import Deployment, Server
 from e2e.harness.limits import MIB
+from e2e.soak import verdict
 
 SLOTS = {1: range(512), 2: range(512, 1024)}  # by group, at the start
 LOG_HOLD_MIB = 8
 _KV_FLAGS = ["--flush-log=1MiB", "--segment-size=1MiB", "--log-keep=1MiB", f"--log-hold={LOG_HOLD_MIB}MiB", "--hash-check=10s", PATIENT_SYNCS]
-_FAILED_WRITES = ("Compaction error: IO error", "No space left on device", "all writes are refused")
 _CRASHES, _STARTS = 3, 5
 
 
@@ -98,12 +98,11 @@ class SmallVolumes(Deployment):
                 "memory, MiB": sum(map(procfs.anonymous_bytes, lasting)) / MIB}
 
     def note_failed_writes(self, servers: list[Server]) -> None:
-        """Looks for failed compactions, and for disks without any room. Call it often, because RocksDB deletes its old logs."""
+        """Call it often, because RocksDB deletes its old logs."""
         for server in servers:
             for log in (server.log, *server.data.glob("state/LOG*")):
                 with contextlib.suppress(FileNotFoundError):
-                    text = log.read_text(errors="replace")
-                    self.failed_writes |= {f"{server.name} logged {words!r}" for words in _FAILED_WRITES if words in text}
+                    self.failed_writes |= {f"{server.name} {what}" for what in verdict.failed_writes(log.read_text(errors="replace"))}
             if server.metric("kdb_rocksdb_reclaim_errors_total"):
                 self.failed_writes.add(f"{server.name} failed to reclaim space")
 

@@ -36,6 +36,12 @@ class VerdictTest(unittest.TestCase):
         image = ElementTree.fromstring(plot.svg({"a < b": [5] * 10, "leak": range(10), "one cycle": [0]}))
         self.assertEqual([line.get("class") for line in image.findall(".//{*}polyline")], ["flat", "grown", "flat"])
 
+    def test_only_a_follower_may_enter_its_reserve(self) -> None:
+        leads, follows, full = "leader of group 1 in term 2\n", "follower of group 1 in term 3, leader 2\n", "the disk is full: all writes are refused\n"
+        self.assertEqual(verdict.failed_writes(leads + follows + full + leads), set())
+        self.assertEqual(verdict.failed_writes(follows + leads + full + follows), {"refused all writes as the leader"})
+        self.assertEqual(verdict.failed_writes(follows + "No space left on device"), {"logged 'No space left on device'"})
+
 
 if __name__ == "__main__":
     unittest.main()
