@@ -191,7 +191,7 @@ import:
   # caSecretName: redis-ca               # with ca.crt
   # sourceCertificateSecretName: client  # with tls.crt and tls.key, if the source requires a client certificate
   # targetCertificateSecretName: client  # the same for this cluster
-  # Follow; then Switch for the cutover, which pauses the source's writes; then Done, once all clients have moved.
+  # Follow; then Prepare, and stop the workers; then Switch, which pauses the source's writes; then Done, once all clients have moved.
   step: Follow
   # restart: true  # empty an unfinished import, and start again
   # maxSpool: 4Gi

@@ -1,6 +1,7 @@
 #include "cmd/kdb-backup/follow.h"
 
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <chrono>
 #include <cstdint>
@@ -13,6 +14,7 @@
 #include "pkg/base/random.h"
 #include "pkg/base/size_text.h"
 #include "pkg/base/status.h"
+#include "pkg/migrate/follow/abandon.h"
 #include "pkg/migrate/follow/follow.h"
 #include "pkg/migrate/follow/url.h"
 #include "pkg/obs/admin_http.h"
@@ -38,22 +40,29 @@ absl::StatusOr<std::string> ApplyUrl(std::string_view flag, const std::string& t
   return AddressOf(flag, url->address);
 }
 
+absl::StatusOr<follow::Options> TargetOptionsOf(const ImportFlags& target) {
+  follow::Options options;
+  Login to{target.user, target.password, target.tls, target.tls_files};
+  KDB_ASSIGN_OR_RETURN(options.target, ApplyUrl("--to", target.address, to));
+  KDB_ASSIGN_OR_RETURN(options.target_access, AccessOf("target", to, kFollowTargetTimeout));
+  options.run_id = SystemSeed();
+  return options;
+}
+
 absl::StatusOr<follow::Options> FollowOptionsOf(const ImportFlags& target,
                                                 const FollowFlags& flags) {
-  follow::Options options;
+  KDB_ASSIGN_OR_RETURN(follow::Options options, TargetOptionsOf(target));
   Login from = flags.source_login;
-  Login to{target.user, target.password, target.tls, target.tls_files};
   KDB_ASSIGN_OR_RETURN(options.source, ApplyUrl("--from", flags.source, from));
-  KDB_ASSIGN_OR_RETURN(options.target, ApplyUrl("--to", target.address, to));
   KDB_ASSIGN_OR_RETURN(options.source_access, AccessOf("source", from, kFollowSourceTimeout));
-  KDB_ASSIGN_OR_RETURN(options.target_access, AccessOf("target", to, kFollowTargetTimeout));
+  options.source_access.client_name = "kdb-backup";
   const absl::StatusOr<uint64_t> spool = ParseSize(flags.max_spool);
   if (!spool.ok())
     return absl::InvalidArgumentError("--max-spool: " + follow::MessageOf(spool.status()));
   if (*spool < (64 << 10)) return absl::InvalidArgumentError("--max-spool must be at least 64KiB");
   options.max_spool_bytes = *spool;
   options.max_pause = std::chrono::seconds(flags.max_pause_seconds);
-  options.run_id = SystemSeed();
+  options.at_terminal = isatty(STDIN_FILENO) == 1 && !flags.switches && flags.control.empty();
   options.restarts = flags.restart;
   options.switches = flags.switches;
   return options;
@@ -72,6 +81,13 @@ absl::StatusOr<follow::Result> RunFollow(const ImportFlags& target, const Follow
 }
 
 }  // namespace
+
+absl::Status Abandon(const ImportFlags& target, const FollowFlags& flags) {
+  BlockFollowSignals();
+  KDB_ASSIGN_OR_RETURN(const follow::Options options, TargetOptionsOf(target));
+  obs::Registry metrics;
+  return follow::Abandon(options, *NewFollowRuntime(flags, metrics));
+}
 
 int Follow(const ImportFlags& target, const FollowFlags& flags) {
   BlockFollowSignals();

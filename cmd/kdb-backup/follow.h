@@ -26,5 +26,7 @@ struct FollowFlags {
 // Prints its steps to stdout, and its progress and errors to stderr. Returns the exit code, which
 // is a migrate::follow::Ending.
 int Follow(const ImportFlags& target, const FollowFlags& flags);
+// kdb-backup import --abandon.
+absl::Status Abandon(const ImportFlags& target, const FollowFlags& flags);
 
 }  // namespace kdb

@@ -199,7 +199,7 @@ class ProcessRuntime final : public Runtime {
   void Show(const migrate::follow::Progress& progress) override {
     ExportProgress(progress, metrics_);
     // Frequent lines would get in the way of the user's typing.
-    const bool is_calm = progress.phase == Phase::kCaughtUp;
+    const bool is_calm = progress.phase == Phase::kCaughtUp || progress.phase == Phase::kPrepared;
     if (progress.phase == Phase::kClientsMayMove ||
         clock_.Now() - shown_ < std::chrono::seconds(is_calm ? 30 : 2))
       return;

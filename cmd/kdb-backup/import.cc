@@ -14,6 +14,7 @@
 #include "pkg/base/status.h"
 #include "pkg/client/connection.h"
 #include "pkg/env/file_system.h"
+#include "pkg/migrate/follow/mark.h"
 #include "pkg/migrate/import/file_source.h"
 #include "pkg/migrate/import/loader.h"
 #include "pkg/migrate/import/target.h"
@@ -100,6 +101,12 @@ class Importer {
     target_ = std::make_unique<migrate::Pipeline>(*connection_);
     KDB_ASSIGN_OR_RETURN(const auto limits,
                          migrate::GreetTarget(*target_, flags_.password, flags_.user));
+    if (limits.is_redis && flags_.keep_existing) {
+      return absl::FailedPreconditionError("--keep-existing needs an ERaftKDB as the target");
+    }
+    if (!limits.is_redis) {
+      KDB_RETURN_IF_ERROR(migrate::RequireNoLiveImport(*target_, migrate::follow::MarkKey(0)));
+    }
     if (!flags_.replace && !flags_.keep_existing) {
       KDB_RETURN_IF_ERROR(migrate::RequireEmpty(*target_, databases_));
     }

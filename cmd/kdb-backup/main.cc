@@ -100,8 +100,9 @@ void AddFollow(CLI::App& verb, FollowFlags& flags) {
   verb.option_defaults()->group(kLiveMigration);
   CLI::Option* follow = verb.add_flag(
       "--follow",
-      "Copy the data of --from, and then keep copying its writes. Type switch (or send SIGUSR1) to "
-      "start the cutover, and done (SIGUSR2) when all clients have moved. Exit code: 0 cutover "
+      "Copy the data of --from, and then keep copying its writes. For the cutover, type prepare, "
+      "stop the workers, type switch (or send SIGUSR1), "
+      "and type done (SIGUSR2) when all clients have moved. Exit code: 0 cutover "
       "done, 1 stopped, 2 the data differs or the write pause timed out, 3 needs --restart, 4 the "
       "source may have taken a write after the cutover");
   for (const char* other : {"FILE", "--db", "--replace", "--keep-existing", "--skip"}) {
@@ -114,6 +115,10 @@ void AddFollow(CLI::App& verb, FollowFlags& flags) {
           ->type_name("URL")
           ->check(RefuseBlank)
           ->needs(follow));
+  verb.add_flag("--abandon",
+                "Delete the data of an unfinished live import from --to, and end its expiry pause")
+      ->excludes(follow)
+      ->excludes(verb.get_option("FILE"));
   AddLogin(verb, "--from", "KDB_FROM_", flags.source_login);
   verb.add_option("--scratch", flags.scratch,
                   "Directory with room for the snapshot and the buffered writes")
@@ -147,7 +152,7 @@ void AddFollow(CLI::App& verb, FollowFlags& flags) {
   verb.add_flag("--switch", flags.switches, "Start the cutover as soon as the target has caught up")
       ->needs(follow);
   verb.add_option("--control", flags.control,
-                  "File to write switch or done into, instead of typing the word")
+                  "File to write prepare, switch or done into, instead of typing the word")
       ->type_name("FILE")
       ->needs(follow);
   verb.add_option("--http", flags.http, "Address that serves /metrics and /livez")
@@ -484,13 +489,16 @@ int main(int argc, char** argv) {
 
   if (compare_verb->parsed()) return kdb::Compare(compare_flags);
   if (import_verb->count("--follow") > 0) return kdb::Follow(import_flags, follow_flags);
-  if (import_verb->parsed() && import_verb->count("FILE") == 0) {
+  const bool abandons = import_verb->count("--abandon") > 0;
+  if (import_verb->parsed() && !abandons && import_verb->count("FILE") == 0) {
     const CLI::RequiredError error("FILE, or --from with --follow,");
     kdb::Print(stderr, "kdb-backup: {}\n", kdb::config::ExplainError(app, error));
     return error.get_exit_code();
   }
-  if (import_verb->parsed()) kdb::WarnOfIgnoredFlags(*import_verb);
-  absl::Status status = import_verb->parsed() ? kdb::Import(import_flags) : verbs.Run();
+  if (import_verb->parsed() && !abandons) kdb::WarnOfIgnoredFlags(*import_verb);
+  absl::Status status = abandons                ? kdb::Abandon(import_flags, follow_flags)
+                        : import_verb->parsed() ? kdb::Import(import_flags)
+                                                : verbs.Run();
   if (std::ferror(stdout) != 0) {
     status.Update(absl::UnknownError("the work is done, but standard output could not be written"));
   }

@@ -61,8 +61,6 @@ def bad_writes(stage):
                          ("MULTI; INCR good; ARSET array 0 a; EXEC", ["ARSET", '"array"']),
                          (f"SETRANGE grown {TOO_LARGE} x", ['"grown"']),
                          ("SELECT 20; SET high 1", ["database 20"]),
-                         ("FLUSHALL", ["FLUSHALL"]),
-                         ("EVAL 'redis.call(\"incr\", \"good\") redis.call(\"flushdb\")' 0", ["FLUSHDB"]),
                          ("SWAPDB 0 1", ["SWAPDB"])):
         source.do("FLUSHALL; SELECT 0; SET good 1")
         tool = stage.caught_up(source, "--restart")

@@ -1,9 +1,10 @@
 """The switch: its pause, late writes, differences, and a hold that was lost."""
 
+import subprocess
 import time
 
 from e2e.features.replication import info
-from e2e.follow.stage import run_scenes
+from e2e.follow.stage import finish_tool, run_scenes, start_compare
 from e2e.follow.tool import DIFFERENT, LATE_WRITE, MAY_MOVE, NEEDS_RESTART, STOPPED, SWITCHED
 from e2e.harness.cluster import Failure, wait_for
 from e2e.harness.redis_client import command
@@ -20,7 +21,7 @@ def expect_no_pause(source):
 
 
 def writer_stays_behind(stage):
-    """The pause is renewed until the confirmation. Then Redis acknowledges the write that waited."""
+    """The pause is renewed until the writer has left. If somebody else ends the pause, Redis acknowledges the write that waited."""
     source = stage.source()
     tool = stage.caught_up(source)
     tool.enter("done")  # too early to count
@@ -30,6 +31,9 @@ def writer_stays_behind(stage):
     tool.until("a renewal", lambda: pauses(source) > before)
     expect("the source's keys", source.run("DBSIZE"), b":0")
     tool.enter("done")
+    tool.prints("until these writers have left")
+    expect("the tool's name", b"name=kdb-backup" in source.run("CLIENT", "LIST"), True)
+    source.do("CLIENT UNPAUSE")
     expect("an escape in the output", "\x1b" in tool.ends(LATE_WRITE, "SET", "[2Jbehind"), False)
     expect("the report", (tool.report()["phase"], "behind" in tool.report()["error"]), ("failed", True))
     expect("the target's keys", stage.ours.run("DBSIZE"), b":0")
@@ -150,5 +154,58 @@ def lost_hold(stage):
     stage.compare(source, 1, 'missing: database 0, key "session"', 'value: database 0, key "cart"', flags=("--wait", 0))
 
 
-run_scenes([writer_stays_behind, late_deletion, clients_move, killed_before_the_confirmation, resumes_at_a_paused_source,
+def worker_returns_its_job(stage):
+    """It holds the job when the user types prepare. A forgotten worker then gets no job of the old queue."""
+    source = stage.source()
+    tool = stage.caught_up(source)
+    source.do("RPUSH queue invoice; BRPOP queue 1")
+    tool.enter("prepare")
+    tool.prints("brpop").prints("prepared;")
+    source.do("RPUSH queue invoice")
+    tool.switch()
+    forgotten = stage.connect(source.port)
+    forgotten.send(command("BRPOP", "queue", 0))
+    wait_for("the blocked worker", lambda: int(info(source, "clients")["blocked_clients"]) == 1, 30)
+    tool.enter("done")
+    tool.prints("until these writers have left")
+    forgotten.close()
+    tool.ends(SWITCHED)
+    expect("the queues", (source.run("LLEN", "queue"), stage.ours.run("LLEN", "queue")), (b":1", b":1"))
+
+
+def flushes(stage):
+    source = stage.source()
+    tool = stage.caught_up(source)
+    for flush in ("FLUSHALL", "SELECT 3; SET page 1; FLUSHDB; SELECT 0", "EVAL 'redis.call(\"incr\", \"n\") redis.call(\"flushdb\")' 0"):
+        source.repeat(1500, "'set', 'key:' .. n, n")
+        source.do(f"{flush}; INCR later")
+    stage.finish(source, tool)
+
+
+def abandoned(stage):
+    """A file import refuses the target until then."""
+    source = stage.source()
+    source.do("SET a 1; SAVE")
+    dump = source.run("CONFIG", "GET", "dir")[1].decode() + "/dump.rdb"
+    stage.caught_up(source).kill()
+    stage.ours.do("SELECT 5; SET neighbor 1; SELECT 0")
+    importing = [stage.test.build / "bin/kdb-backup", "import", "--to", stage.to]
+    expect("a file import", "--abandon" in subprocess.run([*importing, dump, "--replace"], capture_output=True, text=True).stderr, True)
+    subprocess.run([*importing, "--abandon"], check=True)
+    expect("the target", (stage.holds_expiry(), list(info(stage.ours, "keyspace"))), (False, ["db5"]))
+    subprocess.run([*importing, dump, "--replace"], check=True)
+
+
+def way_back(stage):
+    """A file goes into a running Redis, with collections that would take several commands here."""
+    source, other = stage.source(), stage.source(appendonly="yes")
+    for arguments in ("'rpush', 'list', n", "'hset', 'hash', n, n", "'xadd', 'stream', '*', 'n', n", "'set', 'key:' .. n, n, 'ex', 9999"):
+        source.repeat(3000, arguments)
+    source.do("XGROUP CREATE stream g 0; XREADGROUP GROUP g c COUNT 5 STREAMS stream >; SAVE")
+    dump = source.run("CONFIG", "GET", "dir")[1].decode() + "/dump.rdb"
+    subprocess.run([stage.test.build / "bin/kdb-backup", "import", dump, "--to", f"127.0.0.1:{other.port}"], check=True)
+    finish_tool(start_compare(stage.test, source.port, other.port), 0, "no differences")
+
+
+run_scenes([worker_returns_its_job, flushes, abandoned, way_back, writer_stays_behind, late_deletion, clients_move, killed_before_the_confirmation, resumes_at_a_paused_source,
             steady_expiry, no_right_to_pause, difference, difference_in_a_busy_key, lost_hold])

@@ -965,10 +965,10 @@ spec:
                       maxLength: 253
                     step:
                       description: >-
-                        Step of the live migration. Follow copies the data and all new writes. Switch starts the cutover, which
-                        compares the data and pauses the source's writes. Done confirms that all clients have moved.
+                        Step of the live migration. Follow copies the data and all new writes. Prepare compares the data, so that
+                        you can stop the workers. Switch pauses the source's writes for the cutover. Done confirms that all clients have moved.
                       type: string
-                      enum: [Follow, Switch, Done]
+                      enum: [Follow, Prepare, Switch, Done]
                       default: Follow
                     restart:
                       description: If true, deletes the data of an unfinished import and starts again. Other data is never deleted.
@@ -1240,7 +1240,7 @@ spec:
                     phase:
                       description: >-
                         Phase of the live migration. The order is Pending, Connecting, Receiving, Checking, Loading, Following,
-                        CaughtUp, Comparing, Pausing, ClientsMayMove, Switched. The other values are Failed, Skipped and Unknown.
+                        CaughtUp, Comparing, Prepared, Pausing, ClientsMayMove, Switched. The other values are Failed, Skipped and Unknown.
                       type: string
                     message:
                       description: The current activity of the import, or your next step.

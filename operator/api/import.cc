@@ -15,6 +15,7 @@ std::optional<Import> ParseImport(const kube::Json& spec) {
                 .restart = kube::At<bool>(spec, "/restart", false),
                 .pods = ParseBackupPods(spec)};
   if (parsed.from.empty()) return std::nullopt;
+  if (TextAt(spec, "/step") == "Prepare") parsed.step = Import::Step::kPrepare;
   if (TextAt(spec, "/step") == "Switch") parsed.step = Import::Step::kSwitch;
   if (TextAt(spec, "/step") == "Done") parsed.step = Import::Step::kDone;
   return parsed;

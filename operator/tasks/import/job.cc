@@ -151,11 +151,14 @@ Outcome DeleteOutdatedImport(Scope& scope, const api::Import& spec, const kube::
 // step.
 Outcome PassStepOn(Scope& scope, api::Import::Step step, const kube::Json& pod) {
   if (step == api::Import::Step::kFollow) return Done();
-  const std::string word = step == api::Import::Step::kSwitch ? "switch" : "done";
+  const bool prepares = step == api::Import::Step::kPrepare;
+  const bool ends = step == api::Import::Step::kDone;
+  const std::string word = prepares ? "prepare" : ends ? "done" : "switch";
   const std::string phase = kube::TextAt(scope.import_status, "/phase");
   // The cutover would pause the source, and the status could not say when clients may move.
   if (step == api::Import::Step::kSwitch && phase == "Unknown") return Done();
-  const bool waits = phase == (step == api::Import::Step::kSwitch ? "CaughtUp" : "ClientsMayMove");
+  const bool waits =
+      ends ? phase == "ClientsMayMove" : phase == "CaughtUp" || (!prepares && phase == "Prepared");
   const std::string reminder = std::to_string(scope.wall_millis / kImportReminderMillis);
   const bool reminds = waits && kube::AnnotationOf(pod, kImportReminderAnnotation) != reminder;
   if (!reminds && kube::AnnotationOf(pod, resources::kImportStepAnnotation) == word) return Done();

@@ -36,8 +36,12 @@ constexpr ImportPhase kImportPhases[] = {
     {"checking", "Checking", "the Job is checking the snapshot", true},
     {"loading", "Loading", "the Job is loading the snapshot", true},
     {"following", "Following", "the Job is applying the source's writes"},
-    {"caught-up", "CaughtUp", "set spec.import.step to Switch when you are ready for the cutover"},
+    {"caught-up", "CaughtUp",
+     "set spec.import.step to Prepare when you are ready for the cutover. After a failed cutover, "
+     "the Job's log has the cause"},
     {"comparing", "Comparing", "the Job is comparing all keys while writes continue"},
+    {"prepared", "Prepared",
+     "stop all workers, let them finish their jobs, and then set spec.import.step to Switch"},
     {"pausing", "Pausing",
      "waiting for the source's writes to stop; if this takes long, read the Job's log"},
     {"clients-may-move", "ClientsMayMove",
@@ -54,7 +58,8 @@ kube::Json InPhase(const char* phase, const std::string& message) {
 }
 
 bool HasCutoverStarted(const kube::Json& pod) {
-  return !kube::AnnotationOf(pod, resources::kImportStepAnnotation).empty();
+  const std::string word = kube::AnnotationOf(pod, resources::kImportStepAnnotation);
+  return !word.empty() && word != "prepare";
 }
 
 kube::Json ProgressIn(std::string_view metrics, const kube::Json& pod) {
@@ -67,6 +72,12 @@ kube::Json ProgressIn(std::string_view metrics, const kube::Json& pod) {
     add("lagBytes", ImportFigure(metrics, "lag_bytes"));
     add("lagSeconds", ImportFigure(metrics, "lag_seconds"));
     add("secondsLeft", ImportFigure(metrics, "remaining_seconds"));
+    if (std::string_view(phase.name) == "CaughtUp" &&
+        ImportFigure(metrics, "phase{phase=\"prepared\"}") < 0) {
+      progress["message"] =
+          "this Job's release lacks the step Prepare: stop all workers, and then set "
+          "spec.import.step to Switch";
+    }
     if (phase.has_percent) add("percent", 100 * ImportFigure(metrics, "progress_ratio"));
     return progress;
   }

@@ -25,6 +25,7 @@ struct Access {
   std::string password;
   std::function<absl::StatusOr<std::unique_ptr<client::Connection>>(const std::string& address)>
       dial;
+  std::string client_name = {};  // for the connections of a live import
 };
 
 // Expiry times are Unix milliseconds, or one of these.

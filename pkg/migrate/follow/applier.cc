@@ -52,6 +52,7 @@ absl::StatusOr<uint64_t> Applier::ApplyBatch(size_t source) {
     if (args.empty()) break;
     KDB_ASSIGN_OR_RETURN(const uint64_t added,
                          AppendWrites(args, reader.database(), reader.offset(), writes));
+    writes.back().slots = link.first_state().slots;
     if (link.first_state().sends_relative_times)
       times.Note(args, writes.back().database, writes.size() - 1);
     if (!MayBeExpiry(args) && !IsReplicatedRead(args)) ++client_writes_;

@@ -90,8 +90,8 @@ class FakeServer {
       keys[command[2]] = keys.extract(command[1]).mapped();
     } else if (name == "SORT") {
       keys[command.back()].text = sort_result;
-    } else if (name == "DEL") {
-      keys.erase(command[1]);
+    } else if (name == "DEL" || name == "UNLINK") {
+      for (size_t i = 1; i < command.size(); ++i) keys.erase(command[i]);
     } else {
       return std::nullopt;
     }
@@ -201,8 +201,8 @@ class FakeTarget final : public FakeServer {
       session.watched.emplace(command[1], versions_[command[1]]);
     } else if (name == "UNWATCH") {
       session.watched.clear();
-    } else if (name == "FLUSHALL") {
-      for (auto& keys : data.databases) keys.clear();
+    } else if (name == "FLUSHDB") {
+      data.databases[session.database].clear();
     } else if (name == "CONFIG") {
       if (command[1] == "GET") return RespArray({RespText(command[2]), RespText(hold)});
       hold = command[3];
@@ -248,7 +248,11 @@ class FakeSource final : public FakeServer {
   }
   void Replicate(const std::string& line) {
     const Command command = CommandOf(line);
-    Change(command, database_);
+    if (command[0] == "FLUSHDB") data.databases[database_].clear();
+    for (auto& keys : data.databases) {
+      if (command[0] == "FLUSHALL") keys.clear();
+    }
+    if (command.size() > 1) Change(command, database_);
     compare::AppendRequest(std::vector<std::string_view>(command.begin(), command.end()), stream);
   }
   void BecomeSuccessorOf(const FakeSource& former) {
@@ -261,7 +265,9 @@ class FakeSource final : public FakeServer {
 
   std::string history = "first";
   std::string stream;
-  std::string info;  // its lines win over the usual ones
+  std::string info;      // its lines win over the usual ones
+  std::string clients;   // the reply to CLIENT LIST
+  std::string pause_ms;  // of the last CLIENT PAUSE
   bool has_disk = true;
   int snapshots = 0;
   int pauses = 0;  // since the last CLIENT UNPAUSE
@@ -276,7 +282,9 @@ class FakeSource final : public FakeServer {
                       "\ncmdstat_del:calls={},usec=1\n",
                       info, history, stream.size(), calls_));
     }
+    if (command[0] == "CLIENT" && command[1] == "LIST") return RespText(clients);
     if (command[0] == "CLIENT") {
+      if (command[1] == "PAUSE") pause_ms = command[2];
       pauses = command[1] == "PAUSE" ? pauses + 1 : 0;
       if (pauses == 0) on_unpause();
       return "+OK\r\n";

@@ -12,6 +12,7 @@
 #include "pkg/base/crc32c.h"
 #include "pkg/base/status.h"
 #include "pkg/migrate/compare/sources.h"
+#include "pkg/migrate/follow/abandon.h"
 #include "pkg/migrate/follow/snapshots.h"
 #include "pkg/migrate/follow/switchover.h"
 #include "pkg/migrate/import/target.h"
@@ -20,6 +21,9 @@ namespace kdb::migrate::follow {
 namespace {
 
 constexpr Millis kMeasureInterval(200);
+constexpr std::string_view kAdviceToAbandon =
+    " No key of the target expires until the import ends; to give it up, run kdb-backup import "
+    "--abandon.";
 
 std::string_view AdviceAfter(Ending ending) {
   switch (ending) {
@@ -53,7 +57,9 @@ class LiveImport {
     if (status.ok()) return {Ending::kSwitched, ""};
     const absl::Status cause = runtime_.Sleep(Millis(0));  // a worker may have failed first
     if (ending_ == Ending::kStopped && absl::IsDataLoss(cause)) ending_ = Ending::kNeedsRestart;
-    return {ending_, fmt::format("{}\n{}", MessageOf(cause), AdviceAfter(ending_))};
+    const bool may_abandon = is_in_target_ && ending_ != Ending::kUnconfirmed;
+    return {ending_, fmt::format("{}\n{}{}", MessageOf(cause), AdviceAfter(ending_),
+                                 may_abandon ? kAdviceToAbandon : "")};
   }
 
  private:
@@ -64,6 +70,8 @@ class LiveImport {
     KDB_RETURN_IF_ERROR(FindPrimaries());
     KDB_ASSIGN_OR_RETURN(const std::vector<Mark> marks, ledger_.Read());
     if (marks.empty()) KDB_RETURN_IF_ERROR(RequireEmptyTarget());
+    if (!marks.empty() && options_.restarts) KDB_RETURN_IF_ERROR(RequireNoOtherData(marks));
+    is_in_target_ = !marks.empty();
     KDB_RETURN_IF_ERROR(marks.empty() || options_.restarts ? Copy() : Resume(marks));
     Applier applier(runtime_, links_, ledger_, limits_.argument_bytes);
     Switchover switchover({runtime_, options_, links_, ledger_, applier, hold_, meter_});
@@ -78,6 +86,12 @@ class LiveImport {
     Pipeline target(*connection);
     KDB_ASSIGN_OR_RETURN(const TargetLimits limits,
                          GreetTarget(target, access.password, access.user));
+    if (limits.is_redis) {
+      return absl::FailedPreconditionError(
+          "the target is not an ERaftKDB, or some of its servers need an upgrade; only a file "
+          "import "
+          "can write to a Redis");
+    }
     if (survey == nullptr) return limits;
     return ProbeLimits(target, *survey);
   }
@@ -139,15 +153,21 @@ class LiveImport {
     });
   }
 
-  absl::Status EmptyUnfinishedImport() {
-    KDB_ASSIGN_OR_RETURN(const bool is_unfinished,
-                         ledger_.TakeOver("the target was being emptied"));
-    if (!is_unfinished) return absl::OkStatus();
-    runtime_.Say("emptying the target");
-    Peer target(options_.target, options_.target_access);
-    return Retry(runtime_, [&] {
-      KDB_RETURN_IF_ERROR(target.Call({"FUNCTION", "FLUSH"}).status());
-      return target.Call({"FLUSHALL"}).status();
+  // Otherwise --restart would delete the import's data, and only then find the target in use.
+  absl::Status RequireNoOtherData(const std::vector<Mark>& marks) {
+    return Retry(runtime_, [&]() -> absl::Status {
+      Peer target(options_.target, options_.target_access);
+      for (size_t database = 0; database < kDatabases; ++database) {
+        if (DatabasesOf(marks)[database]) continue;
+        KDB_RETURN_IF_ERROR(target.Call({"SELECT", std::to_string(database)}).status());
+        KDB_ASSIGN_OR_RETURN(const Answer keys, target.Call({"DBSIZE"}));
+        if (static_cast<size_t>(keys.number) <= (database == 0 ? marks.size() : 0)) continue;
+        return absl::FailedPreconditionError(fmt::format(
+            "database {} of the target has keys that the unfinished import has not written, and a "
+            "live import needs the whole cluster",
+            database));
+      }
+      return absl::OkStatus();
     });
   }
 
@@ -158,13 +178,15 @@ class LiveImport {
     KDB_RETURN_IF_ERROR(snapshots.Check(limits_, [this](const Survey& survey) {
       return RetryFor(runtime_, [&] { return AskLimits(&survey); });
     }));
-    if (options_.restarts) KDB_RETURN_IF_ERROR(EmptyUnfinishedImport());
+    if (options_.restarts)
+      KDB_RETURN_IF_ERROR(EmptyUnfinishedImport(options_, runtime_, ledger_).status());
     KDB_RETURN_IF_ERROR(RequireEmptyTarget());  // minutes may have passed
     KDB_RETURN_IF_ERROR(
         ledger_.Create({.layout = layout_,
                         .positions = std::vector<Position>(links_.size()),
                         .obstacle = "that import has not finished loading the snapshot"}));
     ending_ = Ending::kNeedsRestart;
+    is_in_target_ = true;
     KDB_RETURN_IF_ERROR(hold_.Begin());
     const std::unique_ptr<Worker> holding = hold_.KeepRenewing();
     const SteadyTime start = runtime_.clock().Now();
@@ -247,6 +269,7 @@ class LiveImport {
   uint32_t layout_ = 0;
   TargetLimits limits_;
   Ending ending_ = Ending::kStopped;  // if it fails now
+  bool is_in_target_ = false;         // the target has marks
   std::vector<std::unique_ptr<Worker>> workers_;
 };
 

@@ -3,12 +3,13 @@
 #include <optional>
 
 #include "pkg/base/status.h"
+#include "pkg/migrate/import/target.h"
 #include "pkg/resp/integer.h"
 
 namespace kdb::migrate::follow {
 namespace {
 
-constexpr int64_t kHoldSeconds = 86400;
+constexpr int64_t kHoldSeconds = kLiveImportHoldSeconds;
 constexpr int64_t kRenewAfterSeconds = 600;
 constexpr Millis kHoldCheckInterval(2000);
 

@@ -51,6 +51,7 @@ absl::Status LateWrites::CheckSource(size_t source, std::vector<std::string>& la
       had_no_calls = false;
       continue;
     }
+    has_consumed_ = true;
     bool is_late = !MayBeExpiry(args) && !IsReplicatedRead(args);
     if (MayBeExpiry(args) && !had_no_calls) {
       KDB_ASSIGN_OR_RETURN(

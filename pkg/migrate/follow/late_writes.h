@@ -18,6 +18,8 @@ class LateWrites {
 
   // Reads each stream up to its source's present offset. ABORTED names the first late writes.
   absl::Status Check();
+  // Whether Check has taken a command from a stream. The applier cannot go on then.
+  bool has_consumed() const { return has_consumed_; }
 
  private:
   absl::Status CheckSource(size_t source, std::vector<std::string>& late);
@@ -29,6 +31,7 @@ class LateWrites {
   std::vector<SourceState> last_;
   std::vector<Peer> sources_;
   Peer target_;
+  bool has_consumed_ = false;
 };
 
 }  // namespace kdb::migrate::follow

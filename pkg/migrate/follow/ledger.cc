@@ -7,6 +7,8 @@
 #include <bit>
 
 #include "pkg/base/status.h"
+#include "pkg/migrate/compare/compare.h"
+#include "pkg/migrate/follow/source.h"
 
 namespace kdb::migrate::follow {
 namespace {
@@ -61,14 +63,15 @@ absl::StatusOr<std::vector<Mark>> Ledger::Read() {
   return found;
 }
 
-absl::Status Ledger::Rewrite(absl::FunctionRef<absl::Status(std::optional<Mark>&)> change) {
+absl::Status Ledger::Rewrite(absl::FunctionRef<absl::Status(std::optional<Mark>&)> change,
+                             std::span<const Write* const> writes) {
   return Retry(runtime_, [&] {
     Transaction transaction(peers_[0], Lanes().set());
     Marks marks;
     KDB_RETURN_IF_ERROR(transaction.SendWatch());
     KDB_RETURN_IF_ERROR(transaction.ReadMarks(marks));
     for (std::optional<Mark>& mark : marks) KDB_RETURN_IF_ERROR(change(mark));
-    KDB_RETURN_IF_ERROR(transaction.SendCommit({}, marks));
+    KDB_RETURN_IF_ERROR(transaction.SendCommit(writes, marks));
     return transaction.ReadOutcome();
   });
 }
@@ -133,9 +136,11 @@ absl::Status Ledger::Apply(size_t source, std::span<const Write> writes, const P
 }
 
 absl::Status Ledger::ApplySome(size_t source, std::span<const Write>& writes, const Position& end) {
-  const auto library = std::ranges::find(writes, Write::Kind::kLibrary, &Write::kind);
-  const bool is_library = !writes.empty() && library == writes.begin();
-  const size_t wanted = is_library ? 1 : std::min<size_t>(library - writes.begin(), max_writes_);
+  const auto loner = std::ranges::find_if(writes, [](const Write& write) {
+    return write.kind == Write::Kind::kLibrary || write.kind == Write::Kind::kFlush;
+  });
+  const bool goes_alone = !writes.empty() && loner == writes.begin();
+  const size_t wanted = goes_alone ? 1 : std::min<size_t>(loner - writes.begin(), max_writes_);
   size_t count = wanted;
   // No offset lies between the parts of one command.
   while (count < writes.size() && writes[count].offset == writes[count - 1].offset) ++count;
@@ -144,8 +149,10 @@ absl::Status Ledger::ApplySome(size_t source, std::span<const Write>& writes, co
                                ? end
                                : Position{end.history, some.back().offset, some.back().database};
 
-  absl::Status status =
-      is_library ? ApplyLibrary(source, some[0], reached) : Commit(source, some, reached);
+  absl::Status status = !goes_alone ? Commit(source, some, reached)
+                        : some[0].kind == Write::Kind::kFlush
+                            ? ApplyFlush(source, some[0], reached)
+                            : ApplyLibrary(source, some[0], reached);
   if (status.ok()) {
     if (count >= max_writes_) max_writes_ = std::min(count + count / 4 + 1, kMostWritesAtOnce);
     writes = writes.subspan(count);
@@ -176,12 +183,15 @@ absl::Status Ledger::Commit(size_t source, std::span<const Write> writes, const 
   for (Transaction& transaction : transactions) KDB_RETURN_IF_ERROR(transaction.ReadMarks(marks));
   std::array<int64_t, kLanes> offsets{};
   Lanes behind;
+  redis::DatabaseSet databases;
+  for (const Write& write : writes) databases |= write.databases;
   for (size_t lane = 0; lane < kLanes; ++lane) {
     KDB_ASSIGN_OR_RETURN(Mark* const mark, Own(marks[lane]));
     if (source >= mark->positions.size()) return absl::DataLossError("the offsets lack a source");
     offsets[lane] = mark->positions[source].offset;
     behind[lane] = offsets[lane] < end.offset;
     if (behind[lane]) mark->positions[source] = end;
+    mark->databases |= databases;
   }
 
   // Both loops end at the first failed connection. A silent proxy would cost a timeout for each.
@@ -212,12 +222,53 @@ absl::Status Ledger::ApplyLibrary(size_t source, const Write& write, const Posit
   return Commit(source, {}, end);
 }
 
+// No lane gets a later write of the source until all lanes have passed the flush. So a repeat
+// deletes nothing more.
+absl::Status Ledger::ApplyFlush(size_t source, const Write& flush, const Position& end) {
+  KDB_ASSIGN_OR_RETURN(const std::vector<Mark> marks, Read());
+  const auto has_passed = [&](const Mark& mark) {
+    return source < mark.positions.size() && mark.positions[source].offset >= flush.offset;
+  };
+  const redis::DatabaseSet written = flush.databases & DatabasesOf(marks);
+  for (uint8_t database = 0; database < redis::kDatabases; ++database) {
+    if (!written[database] || std::ranges::any_of(marks, has_passed)) continue;
+    KDB_RETURN_IF_ERROR(DeleteKeys(database, flush.slots));
+  }
+  return Commit(source, {}, end);
+}
+
+// Each deletion rewrites the marks, so one that arrives late cannot take a newer key.
+absl::Status Ledger::DeleteKeys(uint8_t database, std::string_view slots) {
+  constexpr compare::Keep kPage{.string_bytes = SIZE_MAX, .depth = 2};
+  Peer& scanner = peers_[1];
+  KDB_RETURN_IF_ERROR(scanner.Call({"SELECT", std::to_string(database)}).status());
+  std::string cursor = "0";
+  do {
+    KDB_RETURN_IF_ERROR(runtime_.Sleep(Millis(0)));
+    KDB_ASSIGN_OR_RETURN(const Answer page, scanner.Call({"SCAN", cursor, "COUNT", "500"}, kPage));
+    cursor = page[0].text;
+    std::vector<std::string_view> args = {"UNLINK"};
+    for (const Answer& key : page[1].items) {
+      const bool is_mark = database == 0 && key.text.starts_with(compare::kOffsetKeyPrefix);
+      if (!is_mark && HasKey(slots, key.text)) args.push_back(key.text);
+    }
+    if (args.size() == 1) continue;
+    KDB_ASSIGN_OR_RETURN(const Write deletion, WriteOf(args, database, /*offset=*/0));
+    const Write* const writes[] = {&deletion};
+    KDB_RETURN_IF_ERROR(Rewrite([this](auto& mark) { return Own(mark).status(); }, writes));
+  } while (cursor != "0");
+  return scanner.Call({"SELECT", "0"}).status();
+}
+
 // The marks cannot tell whether such a write was executed, so it is sent once and never again.
 absl::Status Ledger::ApplyUnguarded(size_t source, std::span<const Write> parts,
                                     const Position& end) {
   const std::string doubt = fmt::format("{} is too large for a transaction, and was not confirmed",
                                         NameRequest(parts[0].request, parts[0].database));
-  KDB_RETURN_IF_ERROR(SetObstacle(doubt));
+  KDB_RETURN_IF_ERROR(Update([&](Mark& mark) {
+    mark.obstacle = doubt;
+    for (const Write& write : parts) mark.databases |= write.databases;
+  }));
   // That has also ruled out earlier tries, but one of them may have been executed just before.
   KDB_ASSIGN_OR_RETURN(const std::vector<Mark> marks, Read());
   if (marks.size() != kLanes) return absl::DataLossError(doubt);

@@ -40,12 +40,16 @@ class Ledger {
   uint64_t doubts() const { return doubts_; }
 
  private:
-  absl::Status Rewrite(absl::FunctionRef<absl::Status(std::optional<Mark>&)> change);
+  // Runs `writes` in the same transaction.
+  absl::Status Rewrite(absl::FunctionRef<absl::Status(std::optional<Mark>&)> change,
+                       std::span<const Write* const> writes = {});
   absl::StatusOr<Mark*> Own(std::optional<Mark>& mark) const;
   // Applies some of the first writes, and drops them from `writes`.
   absl::Status ApplySome(size_t source, std::span<const Write>& writes, const Position& end);
   absl::Status Commit(size_t source, std::span<const Write> writes, const Position& end);
   absl::Status ApplyLibrary(size_t source, const Write& write, const Position& end);
+  absl::Status ApplyFlush(size_t source, const Write& flush, const Position& end);
+  absl::Status DeleteKeys(uint8_t database, std::string_view slots);
   absl::Status ApplyUnguarded(size_t source, std::span<const Write> parts, const Position& end);
 
   Runtime& runtime_;

@@ -68,17 +68,18 @@ void Link::RememberReplicas() {
   }
 }
 
-absl::Status Link::CheckReplicas() const {
-  std::deque<std::string> replicas;
-  {
-    MutexLock lock(mutex_);
-    replicas = seen_replicas_;
-  }
-  for (const std::string& replica : replicas) {
+std::deque<std::string> Link::replicas() const {
+  MutexLock lock(mutex_);
+  return seen_replicas_;
+}
+
+absl::Status Link::CheckReplicas(bool warns) const {
+  for (const std::string& replica : replicas()) {
     KDB_RETURN_IF_ERROR(runtime_.Sleep(Millis(0)));
     Peer peer(replica, access_);
     const absl::StatusOr<SourceState> state = Inspect(peer);
     if (!state.ok()) {
+      if (!warns) continue;
       runtime_.Say("warning: cannot tell whether a replica was promoted: " +
                    MessageOf(state.status()));
     } else if (state->is_primary && state->former_history == history()) {

@@ -50,8 +50,10 @@ class Link {
   // changed.
   absl::StatusOr<SourceState> AwaitState(Peer& peer) const;
   // Asks the replicas that the primary has had during this run. ABORTED: one has become a primary,
-  // so it may have writes that the stream lacks.
-  absl::Status CheckReplicas() const;
+  // so it may have writes that the stream lacks. If it `warns`, it names a silent replica.
+  absl::Status CheckReplicas(bool warns = true) const;
+  std::deque<std::string> replicas() const;
+  Peer NewPeer(const std::string& address) const { return {address, access_}; }
 
  private:
   absl::Status RequireUnchanged(const SourceState& state, Peer& peer) const;

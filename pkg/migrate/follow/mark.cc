@@ -34,13 +34,19 @@ const std::vector<std::string>& MarkKeys() {
   return kKeys;
 }
 
+redis::DatabaseSet DatabasesOf(const std::vector<Mark>& marks) {
+  redis::DatabaseSet databases;
+  for (const Mark& mark : marks) databases |= mark.databases;
+  return databases;
+}
+
 std::string EncodeMark(const Mark& mark) {
   std::string text =
       fmt::format("{} {} {} {}", kMarkVersion, mark.owner, mark.layout, mark.positions.size());
   for (const Position& position : mark.positions) {
     text += fmt::format(" {} {} {}", position.history, position.offset, position.database);
   }
-  return text + ";" + mark.obstacle;
+  return fmt::format("{} {};{}", text, mark.databases.to_ulong(), mark.obstacle);
 }
 
 absl::StatusOr<Mark> DecodeMark(const std::string& text) {
@@ -53,6 +59,9 @@ absl::StatusOr<Mark> DecodeMark(const std::string& text) {
     Position& position = mark.positions.emplace_back();
     in >> position.history >> position.offset >> position.database;
   }
+  uint64_t databases = UINT64_MAX;
+  if (in.peek() == ' ') in >> databases;
+  mark.databases = databases;
   if (version != kMarkVersion || in.get() != ';') {
     return absl::FailedPreconditionError(fmt::format(
         "the target's keys {}* are damaged, or from another release; empty it with FLUSHALL",

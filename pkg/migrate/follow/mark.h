@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "pkg/redis/databases.h"
 
 namespace kdb::migrate::follow {
 
@@ -35,9 +36,13 @@ struct Mark {
   uint32_t layout = 0;              // a checksum of the sources' slots
   std::vector<Position> positions;  // by source; the lane has exactly the writes up to there
   std::string obstacle;             // if set, it says why no other run can resume
+  // Those that the lane's writes have used. A mark of release 0.8.0 has all.
+  redis::DatabaseSet databases = {};
 
   friend bool operator==(const Mark&, const Mark&) = default;
 };
+
+redis::DatabaseSet DatabasesOf(const std::vector<Mark>& marks);
 
 std::string EncodeMark(const Mark& mark);
 absl::StatusOr<Mark> DecodeMark(const std::string& text);

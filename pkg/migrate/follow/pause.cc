@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <string>
+#include <utility>
 
 #include "pkg/base/status.h"
 
@@ -11,6 +12,7 @@ namespace {
 
 constexpr Millis kPauseTime(30'000);
 constexpr Millis kPauseRenewal(1000);
+constexpr Millis kLastPauseTime = std::chrono::hours(1);
 
 }  // namespace
 
@@ -19,13 +21,26 @@ Pause::Pause(Runtime& runtime, const Links& links, Millis limit)
   for (const Link& link : links) sources_.push_back(link.NewPeer());
 }
 
-absl::Status Pause::Extend(size_t source) {
+absl::Status Pause::Extend(size_t source, Millis time) {
   return Retry(runtime_, [&] {
     sources_[source].MoveTo(links_[source].address());
     return sources_[source]
-        .Call({"CLIENT", "PAUSE", std::to_string(kPauseTime.count()), "WRITE"})
+        .Call({"CLIENT", "PAUSE", std::to_string(time.count()), "WRITE"})
         .status();
   });
+}
+
+// Sentinel can take the pause for a failure. A paused replica takes no write even if it is
+// promoted. CheckReplicas reports a replica that does not answer.
+void Pause::PauseReplicas(Millis time) {
+  for (const Link& link : links_) {
+    for (const std::string& address : link.replicas()) {
+      Peer& replica = replicas_.try_emplace(address, link.NewPeer(address)).first->second;
+      if (!replica.Call({"CLIENT", "PAUSE", std::to_string(time.count()), "WRITE"}).ok()) {
+        replicas_.erase(address);
+      }
+    }
+  }
 }
 
 absl::Status Pause::Lift(size_t source) {
@@ -46,7 +61,7 @@ absl::StatusOr<Millis> Pause::Renew(size_t source, SteadyTime deadline) {
     KDB_RETURN_IF_ERROR(Lift(source));
     return cause;
   }
-  KDB_RETURN_IF_ERROR(Extend(source));
+  KDB_RETURN_IF_ERROR(Extend(source, kPauseTime));
   return kPauseRenewal;
 }
 
@@ -58,7 +73,7 @@ absl::Status Pause::Keep() {
 absl::StatusOr<bool> Pause::Begin() {
   const SteadyTime deadline = runtime_.clock().Now() + limit_;
   for (size_t source = 0; source < sources_.size(); ++source) {
-    const absl::Status status = Extend(source);
+    const absl::Status status = Extend(source, kPauseTime);
     if (absl::IsFailedPrecondition(status)) {
       KDB_RETURN_IF_ERROR(End());
       runtime_.Say(
@@ -69,8 +84,22 @@ absl::StatusOr<bool> Pause::Begin() {
     renewals_.push_back(
         runtime_.Start([this, source, deadline] { return Renew(source, deadline); }));
   }
+  replica_renewal_ = runtime_.Start([this] {
+    if (is_kept_ || runtime_.Sleep(Millis(0)).ok()) PauseReplicas(kPauseTime);
+    return kPauseRenewal;
+  });
   runtime_.Say("paused the source's writes");
   return true;
+}
+
+absl::Status Pause::Leave() {
+  const size_t paused = std::exchange(renewals_, {}).size();
+  replica_renewal_.reset();
+  for (size_t source = 0; source < paused; ++source) {
+    KDB_RETURN_IF_ERROR(Extend(source, kLastPauseTime));
+  }
+  PauseReplicas(kLastPauseTime);
+  return absl::OkStatus();
 }
 
 absl::Status Pause::End() {
@@ -78,6 +107,11 @@ absl::Status Pause::End() {
   renewals_.clear();
   absl::Status status;
   for (size_t source = 0; source < paused; ++source) status.Update(Lift(source));
+  replica_renewal_.reset();
+  for (auto& [address, replica] : std::exchange(replicas_, {})) {
+    if (replica.Call({"CLIENT", "UNPAUSE"}).ok()) continue;
+    runtime_.Say(fmt::format("warning: the pause of the replica {} ends by itself", address));
+  }
   if (!absl::IsFailedPrecondition(status)) return status;
   runtime_.Say(fmt::format("warning: {}; the pause ends by itself in {:.0f} s", MessageOf(status),
                            Seconds(kPauseTime)));

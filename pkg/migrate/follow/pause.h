@@ -3,7 +3,9 @@
 #pragma once
 
 #include <atomic>
+#include <map>
 #include <memory>
+#include <string>
 #include <vector>
 
 #include "pkg/migrate/follow/link.h"
@@ -22,10 +24,14 @@ class Pause {
   // Lifts the limit, and lets the pause outlast a stop. It fails if the runtime has stopped.
   absl::Status Keep();
   absl::Status End();
+  // Stops the renewals, and leaves the sources paused for an hour.
+  absl::Status Leave();
+  bool is_on() const { return !renewals_.empty(); }
   bool reached_limit() const { return reached_limit_; }
 
  private:
-  absl::Status Extend(size_t source);
+  absl::Status Extend(size_t source, Millis time);
+  void PauseReplicas(Millis time);
   absl::Status Lift(size_t source);
   absl::StatusOr<Millis> Renew(size_t source, SteadyTime deadline);
 
@@ -36,6 +42,8 @@ class Pause {
   std::atomic<bool> reached_limit_ = false;
   std::vector<Peer> sources_;
   std::vector<std::unique_ptr<Worker>> renewals_;  // one for each paused source
+  std::unique_ptr<Worker> replica_renewal_;
+  std::map<std::string, Peer> replicas_;  // those that are paused; only that worker uses them
 };
 
 }  // namespace kdb::migrate::follow

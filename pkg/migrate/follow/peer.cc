@@ -38,6 +38,13 @@ absl::Status Peer::Open() {
   if (!connection.ok()) return Fail(connection.status());
   connection_ = *std::move(connection);
   reader_ = std::make_unique<compare::AnswerReader>(*connection_);
+  KDB_RETURN_IF_ERROR(LogIn());
+  // Users look for their own clients in the source's CLIENT LIST. A refusal does no harm.
+  if (access_.client_name.empty()) return absl::OkStatus();
+  return CallOrError({"CLIENT", "SETNAME", access_.client_name}).status();
+}
+
+absl::Status Peer::LogIn() {
   if (access_.user.empty() && access_.password.empty()) return absl::OkStatus();
   KDB_ASSIGN_OR_RETURN(const Answer answer,
                        access_.user.empty()
@@ -55,8 +62,7 @@ absl::Status Peer::Send(std::string_view bytes) {
 }
 
 absl::StatusOr<Answer> Peer::NextAsItIs() {
-  absl::StatusOr<Answer> answer =
-      reader_->Read({.string_bytes = 1 << 20, .total_bytes = 2 << 20, .depth = 1});
+  absl::StatusOr<Answer> answer = reader_->Read(keep_);
   if (!answer.ok()) return Fail(answer.status());
   return answer;
 }
@@ -82,6 +88,13 @@ absl::StatusOr<Answer> Peer::CallOrError(Words words) {
 absl::StatusOr<Answer> Peer::Call(Words words) {
   KDB_RETURN_IF_ERROR(Send(Encode(words)));
   return Next(*words.begin());
+}
+
+absl::StatusOr<Answer> Peer::Call(Words words, const compare::Keep& keep) {
+  keep_ = keep;
+  absl::StatusOr<Answer> answer = Call(words);
+  keep_ = kUsual;
+  return answer;
 }
 
 }  // namespace kdb::migrate::follow

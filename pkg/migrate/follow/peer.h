@@ -41,8 +41,14 @@ class Peer {
   absl::StatusOr<Answer> Next(std::string_view command);
   absl::StatusOr<Answer> CallOrError(Words words);
   absl::StatusOr<Answer> Call(Words words);
+  // For a reply that is larger or deeper than usual.
+  absl::StatusOr<Answer> Call(Words words, const compare::Keep& keep);
 
  private:
+  static constexpr compare::Keep kUsual{
+      .string_bytes = 1 << 20, .total_bytes = 2 << 20, .depth = 1};
+
+  absl::Status LogIn();
   absl::Status Open();
   absl::Status Fail(const absl::Status& cause);
 
@@ -50,6 +56,7 @@ class Peer {
   const Access& access_;
   std::unique_ptr<client::Connection> connection_;
   std::unique_ptr<compare::AnswerReader> reader_;
+  compare::Keep keep_ = kUsual;
 };
 
 }  // namespace kdb::migrate::follow

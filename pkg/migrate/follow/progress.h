@@ -21,12 +21,13 @@ enum class Phase : uint8_t {
   kFollowing,
   kCaughtUp,
   kComparing,
+  kPrepared,
   kPausing,
   kClientsMayMove
 };
-inline constexpr std::array<std::string_view, 9> kPhaseNames = {
-    "connecting", "receiving", "checking", "loading",         "following",
-    "caught-up",  "comparing", "pausing",  "clients-may-move"};
+inline constexpr std::array<std::string_view, 10> kPhaseNames = {
+    "connecting", "receiving", "checking", "loading", "following",
+    "caught-up",  "comparing", "prepared", "pausing", "clients-may-move"};
 
 struct Progress {
   Phase phase = Phase::kConnecting;

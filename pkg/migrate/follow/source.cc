@@ -13,6 +13,7 @@
 #include "pkg/base/text.h"
 #include "pkg/redis/command.h"
 #include "pkg/resp/integer.h"
+#include "pkg/shard/slot.h"
 
 namespace kdb::migrate::follow {
 namespace {
@@ -63,6 +64,20 @@ absl::Status ReadOwnSlots(Peer& source, SourceState& state) {
 bool SourceState::HasReached(const Position& position) const {
   if (position.history == history) return position.offset <= offset;
   return position.history == former_history && position.offset <= former_end;
+}
+
+bool HasKey(std::string_view slots, std::string_view key) {
+  if (slots.empty()) return true;
+  const int64_t slot = shard::ClusterSlot(key);
+  while (!slots.empty()) {
+    const std::string_view range = slots.substr(0, slots.find(' '));
+    slots.remove_prefix(std::min(range.size() + 1, slots.size()));
+    const size_t dash = range.find('-');
+    const std::optional<int64_t> first = resp::ParseInteger(range.substr(0, dash));
+    const std::optional<int64_t> last = resp::ParseInteger(range.substr(dash + 1));
+    if (first && last && *first <= slot && slot <= *last) return true;
+  }
+  return false;
 }
 
 absl::StatusOr<SourceState> Inspect(Peer& source) {

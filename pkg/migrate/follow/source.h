@@ -29,6 +29,9 @@ struct SourceState {
   bool HasReached(const Position& position) const;
 };
 
+// Whether the key belongs to SourceState::slots. Outside a Redis Cluster, every key does.
+bool HasKey(std::string_view slots, std::string_view key);
+
 absl::StatusOr<SourceState> Inspect(Peer& source);
 // Returns the primary of the server at `address`, which may be that server.
 absl::StatusOr<SourceState> PrimaryOf(const std::string& address, const Access& access);

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "pkg/base/status.h"
+#include "pkg/migrate/follow/clients.h"
 #include "pkg/migrate/quote_key.h"
 #include "pkg/redis/ascii.h"
 
@@ -22,6 +23,7 @@ constexpr Millis kLastWatch(1000);
 // The lag lengthens the pause. The bound grows with each try, so that a slow target can switch too.
 constexpr Millis kShortLag(250);
 constexpr Millis kLongestLag(5000);
+constexpr Millis kReplicaCheckInterval(1000);
 constexpr int kMaxComparisons = 10;
 
 }  // namespace
@@ -37,8 +39,8 @@ Switchover::Switchover(const Parts& parts)
 absl::Status Switchover::Run() {
   holding_ = parts_.hold.KeepRenewing();
   StartApplying();
-  absl::Status status = AwaitRequest();
-  if (status.ok()) status = Switch();
+  absl::Status status = CutOver();
+  while (!status.ok() && FollowAgain(status)) status = CutOver();
   if (status.ok()) return status;
   runtime_.Stop(status);
   // A Job retries after kStopped, and would pause the source again each time.
@@ -54,14 +56,35 @@ void Switchover::StartApplying() {
   applying_ = runtime_.Start([this] { return parts_.applier.Step(); });
 }
 
-bool Switchover::Heard(std::string_view wanted) {
-  bool heard = false;
-  while (const std::optional<std::string> word = runtime_.NextWord()) {
-    if (redis::EqualsIgnoreCase(*word, wanted)) {
-      heard = true;
+// Another run would need the source's backlog to cover the time in which the user removes the
+// cause.
+bool Switchover::FollowAgain(const absl::Status& failure) {
+  if (!is_attended_ || !can_follow_ || ending_ != Ending::kRejected) return false;
+  if (!runtime_.Sleep(Millis(0)).ok() || !pause_.End().ok()) return false;
+  ending_ = Ending::kStopped;
+  if (holding_ == nullptr) holding_ = parts_.hold.KeepRenewing();
+  if (applying_ == nullptr) StartApplying();
+  runtime_.Say(fmt::format(
+      "there was no cutover: {}. The source keeps serving, and the import keeps following. Rewrite "
+      "any named keys at the source, or delete extra keys at the target, and try again",
+      MessageOf(failure)));
+  return true;
+}
+
+Switchover::Word Switchover::Heard(std::initializer_list<Word> wanted) {
+  constexpr std::pair<std::string_view, Word> kWords[] = {
+      {"prepare", Word::kPrepare}, {"switch", Word::kSwitch}, {"done", Word::kDone}};
+  Word heard = Word::kNone;
+  while (const std::optional<std::string> text = runtime_.NextWord()) {
+    Word word = Word::kNone;
+    for (const auto& [name, each] : kWords)
+      word = redis::EqualsIgnoreCase(*text, name) ? each : word;
+    if (std::ranges::find(wanted, word) != wanted.end()) {
+      heard = word;
     } else {
-      runtime_.Say(fmt::format("ignored {}: first type switch, and then done when you are asked to",
-                               QuoteKey(*word)));
+      runtime_.Say(fmt::format(
+          "ignored {}: type prepare, then switch, and then done, each when you are asked to",
+          QuoteKey(*text)));
     }
   }
   return heard;
@@ -101,53 +124,101 @@ absl::Status Switchover::AwaitQuiet() {
   }
 }
 
-absl::Status Switchover::AwaitRequest() {
+absl::Status Switchover::CutOver() {
+  KDB_RETURN_IF_ERROR(AwaitCaughtUp());
+  KDB_ASSIGN_OR_RETURN(const Word asked, AwaitRequest());
+  KDB_RETURN_IF_ERROR(Compare());
+  KDB_RETURN_IF_ERROR(AwaitWorkers(asked));
+  KDB_ASSIGN_OR_RETURN(std::vector<SourceState> states, Stop());
+  return Switch(std::move(states));
+}
+
+absl::Status Switchover::AwaitCaughtUp() {
   parts_.meter.Enter(Phase::kFollowing);
   KDB_RETURN_IF_ERROR(AwaitShortLag());
   parts_.meter.Enter(Phase::kCaughtUp);
-  runtime_.Say(parts_.options.switches
-                   ? "caught up; switching"
-                   : "caught up; type switch when the clients are ready to move");
-  while (!Heard("switch") && !parts_.options.switches) {
-    KDB_RETURN_IF_ERROR(runtime_.Sleep(kWordInterval));
-  }
+  runtime_.Say(switches_at_once_ ? "caught up; switching"
+                                 : "caught up; type prepare when the clients are ready to move");
   return absl::OkStatus();
 }
 
-absl::StatusOr<std::vector<SourceState>> Switchover::CompareAndStop() {
-  for (int tries = 0; tries < kMaxComparisons; ++tries) {
-    if (tries > 0) runtime_.Say("a reply of the target was lost, which could hide an error");
-    parts_.meter.Enter(Phase::kComparing);
-    const uint64_t doubts = parts_.ledger.doubts();
-    parts_.applier.inexact_keys().Clear();  // the full comparison covers earlier writes
-    KDB_RETURN_IF_ERROR(AwaitShortLag());
-    if (absl::Status status =
-            verifier_.CompareRunning([this] { return CatchUp().status(); }, doubts == 0);
-        !status.ok()) {
-      if (verifier_.found_differences()) ending_ = Ending::kRejected;
-      return status;
+absl::StatusOr<Switchover::Word> Switchover::AwaitRequest() {
+  while (true) {
+    const Word word = Heard({Word::kPrepare, Word::kSwitch});
+    is_attended_ |= word == Word::kPrepare;
+    if (std::exchange(switches_at_once_, false) && word == Word::kNone) return Word::kSwitch;
+    if (word != Word::kNone) return word;
+    KDB_RETURN_IF_ERROR(runtime_.Sleep(kWordInterval));
+  }
+}
+
+absl::Status Switchover::Compare() {
+  parts_.meter.Enter(Phase::kComparing);
+  doubts_ = parts_.ledger.doubts();
+  parts_.applier.inexact_keys().Clear();  // the full comparison covers earlier writes
+  KDB_RETURN_IF_ERROR(AwaitShortLag());
+  absl::Status status =
+      verifier_.CompareRunning([this] { return CatchUp().status(); }, doubts_ == 0);
+  if (verifier_.found_differences()) ending_ = Ending::kRejected;
+  return status;
+}
+
+// A stopping worker ends its blocking pop before it finishes its jobs. So only the user knows when
+// the workers have stopped. Scripts of earlier releases stop the workers after the switch, and must
+// not wait here.
+absl::Status Switchover::AwaitWorkers(Word asked) {
+  for (;; asked = Word::kPrepare) {
+    const SourceClients clients = ListClients(parts_.links, sources_);
+    if (clients.has_sentinel) {
+      runtime_.Say(
+          "warning: Sentinel may take the pause for a failure; raise its "
+          "down-after-milliseconds above the time that your clients need to move");
     }
+    if (!clients.unknown.empty()) {
+      runtime_.Say("warning: cannot look for workers: " + clients.unknown);
+    }
+    if (!clients.workers.empty()) {
+      runtime_.Say(
+          fmt::format("warning: a job that a worker holds in the pause can be lost or run "
+                      "twice. The source has these workers: {}",
+                      NameClients(clients.workers)));
+    }
+    const bool asks_again = parts_.options.at_terminal && !clients.workers.empty();
+    if (asked == Word::kSwitch && !asks_again) return absl::OkStatus();
+    parts_.meter.Enter(Phase::kPrepared);
+    runtime_.Say("prepared; stop all workers, let them finish their jobs, and then type switch");
+    KDB_ASSIGN_OR_RETURN(const Word word, AwaitRequest());
+    if (word == Word::kSwitch) return absl::OkStatus();
+  }
+}
+
+absl::StatusOr<std::vector<SourceState>> Switchover::Stop() {
+  for (int comparisons = 1;; ++comparisons) {
     KDB_RETURN_IF_ERROR(RequireNoPromotion());
     KDB_RETURN_IF_ERROR(AwaitShortLag());
-    if (parts_.ledger.doubts() != doubts) continue;
-
-    parts_.meter.Enter(Phase::kPausing);
-    paused_ = runtime_.clock().Now();
-    KDB_ASSIGN_OR_RETURN(const bool is_paused, pause_.Begin());
-    if (!is_paused) {
-      KDB_RETURN_IF_ERROR(AwaitQuiet());
-      paused_ = runtime_.clock().Now() - kQuietTime;
+    if (parts_.ledger.doubts() == doubts_) {
+      parts_.meter.Enter(Phase::kPausing);
+      paused_ = runtime_.clock().Now();
+      KDB_ASSIGN_OR_RETURN(const bool is_paused, pause_.Begin());
+      if (!is_paused) {
+        KDB_RETURN_IF_ERROR(AwaitQuiet());
+        paused_ = runtime_.clock().Now() - kQuietTime;
+      }
+      KDB_ASSIGN_OR_RETURN(std::vector<SourceState> states, CatchUp());
+      applying_.reset();
+      KDB_RETURN_IF_ERROR(runtime_.Sleep(Millis(0)));  // its last step may have failed
+      if (parts_.ledger.doubts() == doubts_) return states;
+      KDB_RETURN_IF_ERROR(pause_.End());
+      StartApplying();
     }
-    KDB_ASSIGN_OR_RETURN(std::vector<SourceState> states, CatchUp());
-    applying_.reset();
-    KDB_RETURN_IF_ERROR(runtime_.Sleep(Millis(0)));  // its last step may have failed
-    if (parts_.ledger.doubts() == doubts) return states;
-    KDB_RETURN_IF_ERROR(pause_.End());
-    StartApplying();
+    if (comparisons == kMaxComparisons) {
+      return absl::AbortedError(
+          "the target lost replies during each comparison; repeat the cutover when its servers are "
+          "stable");
+    }
+    runtime_.Say("a reply of the target was lost, which could hide an error");
+    KDB_RETURN_IF_ERROR(Compare());
   }
-  return absl::AbortedError(
-      "the target lost replies during each comparison; repeat the cutover when its servers are "
-      "stable");
 }
 
 absl::Status Switchover::RequireNoPromotion() {
@@ -157,6 +228,7 @@ absl::Status Switchover::RequireNoPromotion() {
     if (status.ok()) continue;
     // The next run does not know that replica, so a Job must not retry on its own.
     ending_ = Ending::kRejected;
+    can_follow_ = false;
     return absl::AbortedError(MessageOf(status) +
                               "; if your clients use it, pass it as --from. Use this source again "
                               "only if no client wrote to that replica");
@@ -164,13 +236,13 @@ absl::Status Switchover::RequireNoPromotion() {
   return absl::OkStatus();
 }
 
-absl::Status Switchover::Switch() {
-  KDB_ASSIGN_OR_RETURN(std::vector<SourceState> states, CompareAndStop());
+absl::Status Switchover::Switch(std::vector<SourceState> states) {
   LateWrites late(runtime_, parts_.links, parts_.applier, std::move(states),
                   {parts_.options.target, parts_.options.target_access});
   const absl::Status compared = verifier_.CompareStopped(parts_.applier.inexact_keys());
   // A late write or a lapsed hold would explain a difference, so they come first.
   KDB_RETURN_IF_ERROR(late.Check());
+  can_follow_ = !late.has_consumed();
   holding_.reset();
   KDB_RETURN_IF_ERROR(parts_.hold.Renew());
   KDB_RETURN_IF_ERROR(runtime_.Sleep(Millis(0)));
@@ -194,17 +266,48 @@ absl::Status Switchover::Release(LateWrites& late) {
   return runtime_.Sleep(Millis(0));
 }
 
+absl::Status Switchover::Watch(LateWrites& late) {
+  KDB_RETURN_IF_ERROR(late.Check());
+  if (runtime_.clock().Now() >= next_replica_check_) {
+    for (const Link& link : parts_.links) KDB_RETURN_IF_ERROR(link.CheckReplicas(/*warns=*/false));
+    next_replica_check_ = runtime_.clock().Now() + kReplicaCheckInterval;
+  }
+  return runtime_.Sleep(kWordInterval);
+}
+
+// The end of the pause would hand a forgotten worker all the jobs that the target has too.
+absl::Status Switchover::AwaitNoWriters(LateWrites& late) {
+  const SteadyTime deadline = runtime_.clock().Now() + runtime_.patience();
+  for (bool told = false; pause_.is_on(); told = true) {
+    const SourceClients clients = ListClients(parts_.links, sources_);
+    if (clients.writers.empty()) {
+      if (clients.unknown.empty()) break;
+      runtime_.Say("warning: cannot look for waiting writers: " + clients.unknown);
+      break;
+    }
+    const std::string writers = NameClients(clients.writers);
+    if (runtime_.clock().Now() >= deadline) {
+      KDB_RETURN_IF_ERROR(pause_.Leave());
+      return absl::AbortedError(fmt::format(
+          "these clients still wait to write to the source, which stays paused for an hour: {}",
+          writers));
+    }
+    if (!told)
+      runtime_.Say("the pause goes on until these writers have left the source: " + writers);
+    KDB_RETURN_IF_ERROR(Watch(late));
+  }
+  return absl::OkStatus();
+}
+
 absl::Status Switchover::AwaitConfirmation(LateWrites& late) {
-  Heard("switch");  // drops a confirmation that came too early
+  Heard({Word::kSwitch});  // drops a confirmation that came too early
   parts_.meter.Enter(Phase::kClientsMayMove);
   runtime_.Say(
       fmt::format("clients may move to {} ({:.1f} s after the pause began); type done when all "
                   "have left the source",
                   parts_.options.target, Seconds(runtime_.clock().Now() - paused_)));
-  while (!Heard("done")) {
-    KDB_RETURN_IF_ERROR(late.Check());
-    KDB_RETURN_IF_ERROR(runtime_.Sleep(kWordInterval));
-  }
+  while (Heard({Word::kDone}) == Word::kNone) KDB_RETURN_IF_ERROR(Watch(late));
+  KDB_RETURN_IF_ERROR(AwaitNoWriters(late));
   KDB_RETURN_IF_ERROR(pause_.End());
   KDB_RETURN_IF_ERROR(runtime_.Sleep(kLastWatch));
   for (const Link& link : parts_.links) KDB_RETURN_IF_ERROR(link.CheckReplicas());

@@ -51,6 +51,7 @@ absl::Status Verifier::Fail() {
 absl::Status Verifier::CompareRunning(absl::FunctionRef<absl::Status()> catch_up,
                                       bool saw_all_replies) {
   runtime_.Say("comparing all keys while the writers go on");
+  found_differences_ = false;
   open_.clear();
   busy_.clear();
   size_t open_bytes = 0, open_keys = 0;

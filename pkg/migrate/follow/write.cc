@@ -48,9 +48,8 @@ void MakeRepeatable(std::vector<std::string_view>& function) {
 // Returns why the command cannot be followed, or nothing. An unknown one has no `row`.
 std::string_view ObjectionTo(Args args, const redis::Command* row, int64_t database) {
   const redis::Replay replay = redis::ReplayOf(args[0]);
-  if (replay == redis::Replay::kWholeDatabases) {
-    return "a live migration cannot replay a change of whole databases; avoid the command until "
-           "the cutover";
+  if (row != nullptr && row->reach == redis::Reach::kSwap) {
+    return "a live migration cannot swap databases; avoid the command until the cutover";
   }
   if (replay == redis::Replay::kResharding) {
     return "that is part of a resharding; let the resharding finish, and migrate no slots until "
@@ -109,13 +108,17 @@ absl::StatusOr<Write> WriteOf(Args args, int64_t database, int64_t offset) {
   bool is_reserved = false;
   redis::ForEachKey(*row, args, positions, write.database, [&](std::string_view key, uint8_t in) {
     write.lanes.set(LaneOf(key, in));
+    write.databases.set(in);
     is_reserved |= in == 0 && key.starts_with(compare::kOffsetKeyPrefix);
   });
   if (is_reserved) return refuse("the import needs that key for itself; delete it at the source");
   if (write.lanes.none() || row->is(redis::kDerivesKeys)) write.lanes.set();
 
   std::vector<std::string_view> changed;
-  if (row->is(redis::kChangesFunctions)) {
+  if (row->replay == redis::Replay::kWholeDatabases) {
+    write.kind = Write::Kind::kFlush;
+    write.databases = redis::WholeDatabases(*row, args, write.database);
+  } else if (row->is(redis::kChangesFunctions)) {
     write.kind = Write::Kind::kLibrary;
     changed.assign(args.begin(), args.end());
     MakeRepeatable(changed);

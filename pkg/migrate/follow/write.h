@@ -16,12 +16,15 @@ struct Write {
     kPlain,
     kStepwise,  // outside a transaction, one group takes it at any size
     kLibrary,   // no transaction can hold it, but a repeat does no harm
+    kFlush,     // it becomes deletions, which spare the marks and the other sources' keys
   };
 
   Kind kind = Kind::kPlain;
   uint8_t database = 0;
   int64_t offset = 0;  // of its end
   Lanes lanes;
+  redis::DatabaseSet databases;  // of its keys, or those that it flushes
+  std::string_view slots;  // for kFlush: those of its source in a Redis Cluster, as in SourceState
   std::string request;
   size_t commands = 1;  // in `request`
   uint64_t cost = 0;    // for the target, in bytes

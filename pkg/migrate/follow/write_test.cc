@@ -43,7 +43,6 @@ TEST(WriteTest, MakesChangesOfLibrariesRepeatable) {
 TEST(WriteTest, NamesWhatCannotBeFollowed) {
   EXPECT_THAT(Translated("json.set doc $ 1"),
               HasSubstr("JSON.SET \"doc\" in database 0: ERaftKDB lacks"));
-  EXPECT_THAT(Translated("flushall async"), HasSubstr("sent FLUSHALL: "));
   EXPECT_THAT(Translated("SWAPDB 0 1"), HasSubstr("sent SWAPDB: "));
   EXPECT_THAT(Translated("RESTORE-ASKING k 0 p"), HasSubstr("resharding"));
   EXPECT_THAT(Translated("EVAL code 0"), HasSubstr("lua-replicate-commands"));

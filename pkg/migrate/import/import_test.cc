@@ -398,7 +398,8 @@ TEST_F(Import, AdvisesTlsWithAndWithoutAPassword) {
 TEST_F(Import, ExplainsATargetThatItCannotUse) {
   proxy_.replies = {{0, "-NOAUTH Authentication required.\r\n"},
                     {2, "-ERR syntax error\r\n"},
-                    {3, "HTTP/1.1 400 Bad Request\r\n"}};
+                    {3, "$0\r\n\r\n"},
+                    {4, "HTTP/1.1 400 Bad Request\r\n"}};
   for (const char* advice : {"KDB_PASSWORD", "need an upgrade", "does not speak"}) {
     EXPECT_THAT(std::string(GreetTarget(target_, "").status().message()), HasSubstr(advice));
   }

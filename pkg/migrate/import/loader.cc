@@ -166,6 +166,7 @@ class Loader {
     const TargetLimits& limits = survey_.options.limits;
     const auto restore = [&](const Part& part) { return Restore(key, part); };
     PartLimits part_limits = options_.parts;
+    if (limits.is_redis) part_limits = {.elements = UINT64_MAX, .bytes = SIZE_MAX};
     part_limits.bytes = std::min(part_limits.bytes, limits.payload_bytes() / 2);
     ValueParts parts(key.kind, part_limits, restore);
     LargeElements large(key.text, key.kind, limits);
@@ -216,6 +217,11 @@ class Loader {
   absl::Status Restore(const rdb::Record& key, const Part& part) {
     if (stage_ == Stage::kDone) return absl::OkStatus();
     const bool appends = stage_ == Stage::kPartial;
+    if (survey_.options.limits.is_redis && (appends || !part.is_last)) {
+      return absl::FailedPreconditionError(fmt::format(
+          "{} is too large for one RESTORE; let Redis load the file at its start instead",
+          FullName(key)));
+    }
     if (keeps() && (appends || !part.is_last)) return StagePart(key, part);
     const std::string expiry = part.is_last ? ExpiryArgument(key) : "0";
     args_ = {"RESTORE", key.text, expiry, part.payload};

@@ -24,9 +24,12 @@ struct TargetLimits {
   size_t argument_bytes = 16 << 20;
   size_t key_bytes = wire::kMaxRequestBytes;
   size_t request_bytes = wire::kMaxRequestBytes;
+  bool is_redis = false;  // it lacks RESTORE APPEND, so each collection takes one command
 
-  // The servers restore no string above the default, even if the proxy would pass it.
-  size_t payload_bytes() const { return std::min<size_t>(argument_bytes, 16 << 20); }
+  // Our servers restore no string above the default, even if the proxy would pass it.
+  size_t payload_bytes() const {
+    return is_redis ? argument_bytes : std::min<size_t>(argument_bytes, 16 << 20);
+  }
   // Bounds a string of the file. One may hold a whole entry of a stream, or many elements.
   size_t string_bytes() const {
     return std::max(2 * argument_bytes, wire::kMaxRequestBytes + 1024);

@@ -35,15 +35,27 @@ absl::StatusOr<resp::Reply> Ask(Pipeline& target, std::initializer_list<std::str
 }
 
 // A cluster that knows APPEND gets as far as the empty payload, and refuses that.
-absl::Status RequireAppend(Pipeline& target) {
+absl::StatusOr<bool> KnowsAppend(Pipeline& target) {
   KDB_ASSIGN_OR_RETURN(const resp::Reply reply, target.Call({"RESTORE", "", "0", "", "APPEND"}));
-  if (reply.text.starts_with("ERR DUMP payload")) return absl::OkStatus();
+  if (reply.text.starts_with("ERR DUMP payload")) return true;
   // A user with key patterns cannot make this test.
-  if (reply.text == "NOPERM No permissions to access a key") return absl::OkStatus();
+  if (reply.text == "NOPERM No permissions to access a key") return true;
   if (reply.text != "ERR syntax error") return RefusalOf("RESTORE", reply);
-  return absl::FailedPreconditionError(
-      "the target cannot take an import; the target is not an ERaftKDB, or some of its servers "
-      "need an upgrade");
+  return false;
+}
+
+// Managed services refuse CONFIG, so this takes Redis's default limits.
+absl::StatusOr<TargetLimits> LimitsOfRedis(Pipeline& target) {
+  constexpr size_t kBulkBytes = 512 << 20;
+  KDB_ASSIGN_OR_RETURN(const resp::Reply info, target.Call({"INFO", "server"}));
+  if (info.text.find("redis_version:") == info.text.npos ||
+      info.text.find("eraftkdb_version:") != info.text.npos) {
+    return absl::FailedPreconditionError(
+        "the target cannot take an import; the target is neither an ERaftKDB nor a Redis, or some "
+        "of "
+        "its servers need an upgrade");
+  }
+  return TargetLimits{kBulkBytes, kBulkBytes, 2 * kBulkBytes, /*is_redis=*/true};
 }
 
 // Returns the number in an error such as "... the limit of 1024 bytes (setting max-key) ...".
@@ -64,7 +76,8 @@ absl::StatusOr<TargetLimits> GreetTarget(Pipeline& target, std::string_view pass
     KDB_RETURN_IF_ERROR(Ask(target, {"AUTH", password}).status());
   }
   KDB_RETURN_IF_ERROR(Ask(target, {"PING"}).status());
-  KDB_RETURN_IF_ERROR(RequireAppend(target));
+  KDB_ASSIGN_OR_RETURN(const bool appends, KnowsAppend(target));
+  if (!appends) return LimitsOfRedis(target);
   KDB_ASSIGN_OR_RETURN(const resp::Reply reply,
                        Ask(target, {"CONFIG", "GET", "proto-max-bulk-len"}));
   const int64_t bytes =
@@ -94,6 +107,24 @@ absl::StatusOr<TargetLimits> ProbeLimits(Pipeline& target, const Survey& survey)
     limits.request_bytes = LimitIn(reply, "max-request").value_or(limits.request_bytes);
   }
   return limits;
+}
+
+// A user who may not ask cannot have run a live import either.
+absl::Status RequireNoLiveImport(Pipeline& target, std::string_view mark_key) {
+  KDB_ASSIGN_OR_RETURN(const resp::Reply mark, target.Call({"EXISTS", mark_key}));
+  if (mark.type == resp::Reply::Type::kInteger && mark.integer > 0) {
+    return absl::FailedPreconditionError(
+        "the target has an unfinished live import; resume it, or run kdb-backup import --abandon");
+  }
+  KDB_ASSIGN_OR_RETURN(const resp::Reply hold, target.Call({"CONFIG", "GET", "expiry-hold"}));
+  const int64_t left =
+      hold.elements.size() == 2 ? resp::ParseInteger(hold.elements[1].text).value_or(0) : 0;
+  if (left == 0 || left > kLiveImportHoldSeconds) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      fmt::format("no key of the target expires for {} s, as after a stopped live import; run "
+                  "kdb-backup import "
+                  "--abandon. To import during a pause of your own, make that longer than a day",
+                  left));
 }
 
 absl::Status RequireEmpty(Pipeline& target, const DatabaseChoice& databases) {

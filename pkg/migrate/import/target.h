@@ -9,14 +9,18 @@
 
 namespace kdb::migrate {
 
-// Logs in if there is a user or a password, and checks that the cluster can take an import. It
-// changes no key. Returns the limits with the proxy's max-bulk.
+// Logs in if there is a user or a password, and checks that the cluster or the Redis can take an
+// import. It changes no key. Returns the limits with the proxy's max-bulk.
 absl::StatusOr<TargetLimits> GreetTarget(Pipeline& target, std::string_view password,
                                          std::string_view user = {});
 
 // Tries the survey's longest key and the size of its largest command, in commands that change
 // nothing. Returns the survey's limits, with those that the proxy's refusals have named.
 absl::StatusOr<TargetLimits> ProbeLimits(Pipeline& target, const Survey& survey);
+
+inline constexpr int64_t kLiveImportHoldSeconds = 86400;
+// Returns FAILED_PRECONDITION if a live import has left this key, or its expiry pause.
+absl::Status RequireNoLiveImport(Pipeline& target, std::string_view mark_key);
 
 // Returns FAILED_PRECONDITION if a database that the import may write to has a key. It leaves
 // database 0 selected.

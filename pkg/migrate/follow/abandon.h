@@ -1,0 +1,16 @@
+// Removes an unfinished live import from its target.
+#pragma once
+
+#include "pkg/migrate/follow/ledger.h"
+#include "pkg/migrate/follow/options.h"
+
+namespace kdb::migrate::follow {
+
+// Deletes the libraries, the databases that the import has written, and the marks. It changes
+// nothing and returns false if there are no marks.
+absl::StatusOr<bool> EmptyUnfinishedImport(const Options& options, Runtime& runtime,
+                                           Ledger& ledger);
+// Also ends the expiry pause. It uses only the options' target.
+absl::Status Abandon(const Options& options, Runtime& runtime);
+
+}  // namespace kdb::migrate::follow
