@@ -62,6 +62,8 @@ absl::StatusOr<compare::Options> OptionsOf(const CompareFlags& flags) {
   }
   options.tolerance_ms = static_cast<int64_t>(flags.tolerance_seconds * 1000);
   options.wait = std::chrono::milliseconds(static_cast<int64_t>(flags.wait_seconds * 1000));
+  KDB_ASSIGN_OR_RETURN(options.databases,
+                       migrate::DatabaseChoice::Parse(flags.databases, UINT64_MAX));
   options.sample = flags.sample;
   options.offset_keys = migrate::follow::MarkKeys();
   options.sleep = [](std::chrono::milliseconds pause) { std::this_thread::sleep_for(pause); };

@@ -14,6 +14,7 @@ struct CompareFlags {
   std::string target;
   Login source_login;
   Login target_login;
+  std::vector<std::string> databases;
   uint64_t sample = 0;
   double tolerance_seconds = 2;
   double wait_seconds = 3;

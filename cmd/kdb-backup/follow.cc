@@ -45,6 +45,10 @@ absl::StatusOr<follow::Options> TargetOptionsOf(const ImportFlags& target) {
   Login to{target.user, target.password, target.tls, target.tls_files};
   KDB_ASSIGN_OR_RETURN(options.target, ApplyUrl("--to", target.address, to));
   KDB_ASSIGN_OR_RETURN(options.target_access, AccessOf("target", to, kFollowTargetTimeout));
+  options.target_access.client_name = follow::kClientName;
+  KDB_ASSIGN_OR_RETURN(options.databases,
+                       migrate::DatabaseChoice::Parse(target.databases, UINT64_MAX));
+  options.skips = target.skip;
   options.run_id = SystemSeed();
   return options;
 }
@@ -55,7 +59,7 @@ absl::StatusOr<follow::Options> FollowOptionsOf(const ImportFlags& target,
   Login from = flags.source_login;
   KDB_ASSIGN_OR_RETURN(options.source, ApplyUrl("--from", flags.source, from));
   KDB_ASSIGN_OR_RETURN(options.source_access, AccessOf("source", from, kFollowSourceTimeout));
-  options.source_access.client_name = "kdb-backup";
+  options.source_access.client_name = follow::kClientName;
   const absl::StatusOr<uint64_t> spool = ParseSize(flags.max_spool);
   if (!spool.ok())
     return absl::InvalidArgumentError("--max-spool: " + follow::MessageOf(spool.status()));
@@ -99,6 +103,7 @@ int Follow(const ImportFlags& target, const FollowFlags& flags) {
       ran.value_or(follow::Result{follow::Ending::kStopped, follow::MessageOf(ran.status())});
   const bool switched = result.ending == follow::Ending::kSwitched;
   run.Note("phase", switched ? "switched" : "failed");
+  if (!result.warning.empty()) run.Note("warning", result.warning);
   const absl::Status reported =
       run.WriteReport(switched ? absl::OkStatus() : absl::UnknownError(result.error));
   if (!reported.ok()) Print(stderr, "warning: {}\n", follow::MessageOf(reported));

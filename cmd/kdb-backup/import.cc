@@ -6,7 +6,9 @@
 #include <chrono>
 #include <cstdio>
 #include <filesystem>
+#include <map>
 #include <memory>
+#include <thread>
 
 #include "cmd/kdb-backup/print.h"
 #include "pkg/base/clock.h"
@@ -15,6 +17,7 @@
 #include "pkg/client/connection.h"
 #include "pkg/env/file_system.h"
 #include "pkg/migrate/follow/mark.h"
+#include "pkg/migrate/import/evictions.h"
 #include "pkg/migrate/import/file_source.h"
 #include "pkg/migrate/import/loader.h"
 #include "pkg/migrate/import/target.h"
@@ -27,6 +30,8 @@ using std::chrono::steady_clock;
 // A proxy answers every command within its deadline, 10 s by default.
 constexpr std::chrono::seconds kProxyTimeout(120);
 constexpr std::chrono::seconds kProgressInterval(2);
+// A cache evicts in the background, once it has measured its size.
+constexpr std::chrono::seconds kEvictionDelay(2);
 
 class Importer {
  public:
@@ -56,8 +61,10 @@ class Importer {
     options.report = [](const std::string& line) { Print(stdout, "{}\n", line); };
     if (flags_.replace) options.existing = migrate::Existing::kReplace;
     if (flags_.keep_existing) options.existing = migrate::Existing::kKeep;
+    KDB_ASSIGN_OR_RETURN(const auto caches, AskCaches());
     KDB_ASSIGN_OR_RETURN(const migrate::Loaded loaded,
                          migrate::LoadFile(in, survey_, options, *target_));
+    KDB_RETURN_IF_ERROR(RequireNoEvictionSince(caches));
     for (const std::string& warning : loaded.warnings) Print(stdout, "warning: {}\n", warning);
     if (flags_.keep_existing) Print(stdout, "existing keys that were kept: {}\n", loaded.kept_keys);
     const std::chrono::duration<double> took = steady_clock::now() - start;
@@ -67,6 +74,32 @@ class Importer {
   }
 
  private:
+  using Caches = std::map<uint64_t, migrate::Evictions>;
+
+  // Asks the databases that get keys. A user who may not run INFO learns of no cache.
+  absl::StatusOr<Caches> AskCaches() {
+    Caches caches;
+    for (const auto& [source, keys] : survey_.keys_by_database) {
+      const uint64_t database = databases_.TargetOf(source).value_or(source);
+      KDB_RETURN_IF_ERROR(target_->Call({"SELECT", std::to_string(database)}).status());
+      KDB_ASSIGN_OR_RETURN(const resp::Reply info, target_->Call({"INFO"}));
+      const auto evictions = migrate::Evictions::In(info.text);
+      if (evictions.is_cache) caches[database] = evictions;
+    }
+    KDB_RETURN_IF_ERROR(target_->Call({"SELECT", "0"}).status());
+    return caches;
+  }
+
+  absl::Status RequireNoEvictionSince(const Caches& before) {
+    if (before.empty()) return absl::OkStatus();
+    std::this_thread::sleep_for(kEvictionDelay);
+    KDB_ASSIGN_OR_RETURN(Caches now, AskCaches());
+    for (const auto& [database, evictions] : before) {
+      KDB_RETURN_IF_ERROR(now[database].RequireNoneSince(evictions, database));
+    }
+    return absl::OkStatus();
+  }
+
   absl::Status SurveyAndReconnect() {
     const auto now = std::chrono::system_clock::now().time_since_epoch();
     const migrate::SurveyOptions options{
@@ -105,7 +138,8 @@ class Importer {
       return absl::FailedPreconditionError("--keep-existing needs an ERaftKDB as the target");
     }
     if (!limits.is_redis) {
-      KDB_RETURN_IF_ERROR(migrate::RequireNoLiveImport(*target_, migrate::follow::MarkKey(0)));
+      KDB_RETURN_IF_ERROR(
+          migrate::RequireNoLiveImport(*target_, databases_, migrate::follow::MarkKey(0)));
     }
     if (!flags_.replace && !flags_.keep_existing) {
       KDB_RETURN_IF_ERROR(migrate::RequireEmpty(*target_, databases_));

@@ -100,12 +100,13 @@ void AddFollow(CLI::App& verb, FollowFlags& flags) {
   verb.option_defaults()->group(kLiveMigration);
   CLI::Option* follow = verb.add_flag(
       "--follow",
-      "Copy the data of --from, and then keep copying its writes. For the cutover, type prepare, "
+      "Copy the data of --from, and then keep copying its writes. With --db or --skip, or if the "
+      "source refuses PSYNC, copy by SCAN instead. For the cutover, type prepare, "
       "stop the workers, type switch (or send SIGUSR1), "
       "and type done (SIGUSR2) when all clients have moved. Exit code: 0 cutover "
       "done, 1 stopped, 2 the data differs or the write pause timed out, 3 needs --restart, 4 the "
       "source may have taken a write after the cutover");
-  for (const char* other : {"FILE", "--db", "--replace", "--keep-existing", "--skip"}) {
+  for (const char* other : {"FILE", "--replace", "--keep-existing"}) {
     follow->excludes(verb.get_option(other));
   }
   follow->needs(
@@ -116,7 +117,8 @@ void AddFollow(CLI::App& verb, FollowFlags& flags) {
           ->check(RefuseBlank)
           ->needs(follow));
   verb.add_flag("--abandon",
-                "Delete the data of an unfinished live import from --to, and end its expiry pause")
+                "Delete the data of an unfinished live import from --to, and end its expiry pause. "
+                "Repeat that import's --db")
       ->excludes(follow)
       ->excludes(verb.get_option("FILE"));
   AddLogin(verb, "--from", "KDB_FROM_", flags.source_login);
@@ -188,6 +190,7 @@ CLI::App* AddCompare(CLI::App& app, CompareFlags& flags) {
       ->type_name("HOST:PORT")
       ->required();
   AddLogin(*verb, "--to", "KDB_", flags.target_login);
+  AddDatabases(*verb, flags.databases);
   verb->add_option("--sample", flags.sample,
                    "Compare only the key counts, and this many keys of each database and server")
       ->check(CLI::Range(int64_t{1}, INT64_MAX));

@@ -36,6 +36,12 @@ absl::StatusOr<DatabaseChoice> DatabaseChoice::Parse(std::span<const std::string
   return choice;
 }
 
+DatabaseChoice DatabaseChoice::Spelled() const {
+  DatabaseChoice choice = *this;
+  for (uint64_t each = 0; takes_all() && each < kDatabases; ++each) choice.targets_[each] = each;
+  return choice;
+}
+
 std::optional<uint64_t> DatabaseChoice::TargetOf(uint64_t source) const {
   if (takes_all()) return source;
   const auto found = targets_.find(source);

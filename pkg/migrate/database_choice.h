@@ -23,6 +23,8 @@ class DatabaseChoice {
   bool takes_all() const { return targets_.empty(); }
   // By source. It is empty if all are taken.
   const std::map<uint64_t, uint64_t>& targets() const { return targets_; }
+  // Returns the same choice, with each database of a cluster named in the place of "all".
+  DatabaseChoice Spelled() const;
   // Returns nullopt if the database is left out.
   std::optional<uint64_t> TargetOf(uint64_t source) const;
   bool IsTarget(uint64_t database) const;

@@ -118,6 +118,7 @@ absl::Status AnswerReader::ReadString(Answer& answer) {
     if (answer.shortened) checksum = Crc64(piece, checksum);
     consumed_ += piece.size();
     missing -= piece.size();
+    if (left_.spill != nullptr) KDB_RETURN_IF_ERROR((*left_.spill)(piece, missing));
   }
   if (answer.shortened) AppendLittle(answer.text, checksum);
   while (received_.size() - consumed_ < 2) KDB_RETURN_IF_ERROR(Receive());

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -11,12 +12,16 @@
 
 namespace kdb::migrate::compare {
 
+// Gets a piece of a string, and the number of bytes that follow the piece.
+using Spill = std::function<absl::Status(std::string_view piece, size_t rest)>;
+
 // Limits what is kept of one reply. With the same limits, equal replies give equal answers.
 struct Keep {
   size_t string_bytes = 8 << 10;
   size_t total_bytes = SIZE_MAX;  // of all whole strings together
   size_t depth = 8;               // an array inside this many arrays is shortened
   int64_t items = INT64_MAX;      // so is an array with more items
+  const Spill* spill = nullptr;   // gets all bytes of all strings
 };
 
 // A reply in RESP2. The accessors return a null for a part that is not there.

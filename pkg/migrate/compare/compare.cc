@@ -54,7 +54,7 @@ class Comparison {
       CountKeys(*source.server, &Summary::Counts::source);
     }
     CountKeys(target_, &Summary::Counts::target);
-    KDB_RETURN_IF_ERROR(CompareLibraries());
+    if (options_.databases.takes_all()) KDB_RETURN_IF_ERROR(CompareLibraries());
     for (auto& [database, counts] : summary_.databases) {
       KDB_RETURN_IF_ERROR(CompareDatabase(database, counts));
     }
@@ -66,13 +66,21 @@ class Comparison {
   using Look = absl::FunctionRef<absl::StatusOr<Findings>(const Findings&)>;
 
   void CountKeys(const Server& server, uint64_t Summary::Counts::*side) {
-    for (size_t database = 0; database < server.counts().size(); ++database) {
-      const uint64_t keys = server.counts()[database];
+    const auto count = [&](size_t database, size_t own_number) {
+      if (!HasDatabase(server, own_number)) return false;
+      const uint64_t keys = server.counts()[own_number];
       if (keys > 0) summary_.databases[database].*side += keys;
       to_scan_ += options_.sample == 0 ? keys : std::min(keys, options_.sample);
+      return true;
+    };
+    const bool takes_all = options_.databases.takes_all();
+    bool has_chosen = !takes_all;
+    for (const auto& [of_source, of_target] : options_.databases.targets()) {
+      has_chosen &= count(of_source, &server == &target_ ? of_target : of_source);
     }
+    for (size_t each = 0; takes_all && each < server.counts().size(); ++each) count(each, each);
     const std::string name = fmt::format("{} {}", server.side(), server.address());
-    if (!server.select_refusal().empty()) {
+    if (!has_chosen && !server.select_refusal().empty()) {
       Report(fmt::format("{}, databases from {} on", name, server.counts().size()),
              {Kind::kUnchecked, "SELECT was refused: " + server.select_refusal()});
     }
@@ -149,7 +157,8 @@ class Comparison {
     for (const Source& source : sources_) {
       if (HasDatabase(*source.server, database)) readable_.push_back(&source);
     }
-    if (readable_.empty() || !HasDatabase(target_, database)) {
+    const size_t of_target = options_.databases.TargetOf(database).value_or(database);
+    if (readable_.empty() || !HasDatabase(target_, of_target)) {
       const Server& lacking = readable_.empty() ? *sources_[0].server : target_;
       if (lacking.select_refusal().empty()) {
         Report(fmt::format("database {}", database),
@@ -158,7 +167,7 @@ class Comparison {
       }
       return absl::OkStatus();
     }
-    KDB_RETURN_IF_ERROR(target_.Select(database));
+    KDB_RETURN_IF_ERROR(target_.Select(of_target));
     for (const Source* source : readable_) KDB_RETURN_IF_ERROR(source->server->Select(database));
     KDB_ASSIGN_OR_RETURN(offset_keys_, CountOffsetKeys());
     counts.target -= std::min<uint64_t>(counts.target, offset_keys_);
@@ -172,7 +181,6 @@ class Comparison {
   }
 
   absl::StatusOr<int64_t> CountOffsetKeys() {
-    if (database_ != 0) return 0;
     Names found;
     for (const std::string& key : options_.offset_keys) {
       // The user may lack the right to read these keys.
@@ -271,9 +279,8 @@ class Comparison {
   absl::Status ScanTarget() {
     KDB_RETURN_IF_ERROR(Scan(target_, [&](Names keys) -> absl::Status {
       KDB_ASSIGN_OR_RETURN(keys, WithoutKeysOfSources(std::move(keys)));
-      const size_t offset_keys = std::erase_if(keys, [&](const std::string& key) {
-        return database_ == 0 && key.starts_with(kOffsetKeyPrefix);
-      });
+      const size_t offset_keys = std::erase_if(
+          keys, [&](const std::string& key) { return key.starts_with(kOffsetKeyPrefix); });
       if (offset_keys > 0) summary_.notes[notes::kOffsetKey] += offset_keys;
       return SuspectAtOwners(std::move(keys), /*outlines=*/false);
     }));
@@ -288,8 +295,8 @@ class Comparison {
       Names own_keys(std::make_move_iterator(own), std::make_move_iterator(keys.end()));
       keys.erase(own, keys.end());
       if (outlines) {
-        KDB_RETURN_IF_ERROR(DropLargeKeysOfEqualOutline(
-            {*source->server, target_, options_.tolerance_ms}, own_keys, summary_.notes));
+        KDB_RETURN_IF_ERROR(
+            DropLargeKeysOfEqualOutline(SidesOf(*source), own_keys, summary_.notes));
       }
       KDB_RETURN_IF_ERROR(Suspect(*source, std::move(own_keys)));
     }
@@ -336,8 +343,7 @@ class Comparison {
 
   absl::StatusOr<Findings> LookAtKeys(const Source& source, Names keys) {
     KDB_ASSIGN_OR_RETURN(Findings findings,
-                         CompareKeys({*source.server, target_, options_.tolerance_ms},
-                                     std::move(keys), summary_.notes));
+                         CompareKeys(SidesOf(source), std::move(keys), summary_.notes));
     if (readable_.size() == 1) return findings;
     // A key that this source lacks may be on another one by now.
     Findings extra;
@@ -375,6 +381,10 @@ class Comparison {
     suspects_.clear();
     suspect_bytes_ = 0;
     return absl::OkStatus();
+  }
+
+  Sides SidesOf(const Source& source) const {
+    return {*source.server, target_, options_.tolerance_ms, options_.rigor};
   }
 
   std::string SubjectOf(std::string_view key) const {

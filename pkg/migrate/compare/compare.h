@@ -11,10 +11,11 @@
 #include <vector>
 
 #include "pkg/migrate/compare/keys.h"
+#include "pkg/migrate/database_choice.h"
 
 namespace kdb::migrate::compare {
 
-// An import that follows a source keeps its offsets in keys of database 0 with this prefix.
+// A live import keeps its offsets in keys with this prefix.
 inline constexpr std::string_view kOffsetKeyPrefix = "__kdb-import__:";
 
 using KeysByDatabase = std::map<size_t, std::set<std::string>>;
@@ -25,6 +26,10 @@ struct Options {
   Access source_access;
   Access target_access;
 
+  // With chosen databases, the libraries are left out. Elsewhere in these options and in the
+  // summary, a database has the source's number.
+  DatabaseChoice databases;
+  Rigor rigor = Rigor::kReplica;
   int64_t tolerance_ms = 2000;  // between expiry times
   // How long a difference may take to vanish, as it does when the target catches up.
   std::chrono::milliseconds wait{3000};
@@ -37,7 +42,7 @@ struct Options {
   KeysByDatabase also;
   // These keys are compared too, but large ones only by type, length and expiry.
   KeysByDatabase outlined;
-  // The counts of database 0 leave out these keys, if only the target has them.
+  // The counts leave out these keys, if only the target has them.
   std::vector<std::string> offset_keys;
 
   std::function<void(std::chrono::milliseconds)> sleep;

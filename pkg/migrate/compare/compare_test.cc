@@ -32,6 +32,35 @@ TEST_F(CompareRun, ReadsManySmallKeysInFewRoundTrips) {
   EXPECT_EQ(steps.back(), (std::pair<uint64_t, uint64_t>(10000, 10000)));
 }
 
+TEST_F(CompareRun, LengthsStandInForARefusedMemoryUsage) {
+  source_.scripted["MEMORY"] = "-ERR unknown command\r\n";
+  for (int i = 0; i < 1000; ++i) {
+    PutBoth(fmt::format("h{}", i), {.type = "hash", .members = {{"f", "v"}}});
+  }
+  EXPECT_EQ(Run(), Lines{});
+  EXPECT_LT(target_.round_trips, 80);
+}
+
+TEST_F(CompareRun, AHastyCopyTakesNoCloserLookAtSmallKeys) {
+  options_.rigor = Rigor::kHastyCopy;
+  options_.wait = {};
+  for (int i = 0; i < 1000; ++i) {
+    from_[fmt::format("h{}", i)] = {.type = "hash", .members = {{"f", "v"}}};
+  }
+  PutBoth("long", {.text = std::string(20'000, 'x')});
+  EXPECT_EQ(Run().size(), 1000U);
+  EXPECT_LT(target_.round_trips, 80);
+}
+
+TEST_F(CompareRun, ComparesOnlyTheChosenDatabases) {
+  options_.databases = DatabaseChoice::Parse({{"0=2"}}, UINT64_MAX).value();
+  from_["k"].text = target_.databases[2]["k"].text = "v";
+  to_["neighbor"].text = source_.databases[2]["other"].text = "1";
+  EXPECT_EQ(Run(), Lines{});
+  target_.databases[2].clear();
+  ExpectFinding(Kind::kMissing, "only the source has this string");
+}
+
 TEST_F(CompareRun, ReadsAllDatabasesInBothDirections) {
   source_.databases.resize(32);
   source_.databases[3]["a\n\xff"] = {};

@@ -136,6 +136,7 @@ class FakeRedis {
       return RespText(value.text.substr(start, std::stoul(args[3]) + 1 - start));
     }
     if (name == "LLEN") return RespNumber(std::ssize(value.list));
+    if (name == "HLEN" || name.ends_with("CARD")) return RespNumber(std::ssize(value.members));
     if (name.ends_with("SCAN")) {
       return Page(value.members, args[2], args[4], [&](const std::string& text, Args& items) {
         if (name != "SSCAN") items.push_back(RespText(text));

@@ -11,6 +11,7 @@ namespace {
 // A server buffers the replies to a whole pipeline, so each must be small.
 constexpr int64_t kGlanceBytes = 16 << 10;
 constexpr size_t kGlanceElements = 512;
+constexpr int64_t kGlanceLength = 64;  // of a collection whose bytes are unknown
 // The names of fields wait for the questions about their expiry.
 constexpr size_t kMaxWaitingFieldBytes = 8 << 20;
 
@@ -47,12 +48,13 @@ class Glance {
     for (std::string& name : names) keys_.push_back({.name = std::move(name)});
   }
 
-  absl::StatusOr<std::vector<std::string>> Run() {
+  absl::StatusOr<Glanced> Run() {
     KDB_RETURN_IF_ERROR(ForEachKey(&Glance::PostHead, &Glance::TakeHead));
     KDB_RETURN_IF_ERROR(ForEachKey(&Glance::PostSize, &Glance::TakeSize));
+    KDB_RETURN_IF_ERROR(ForEachKey(&Glance::PostLength, &Glance::TakeLength));
     KDB_RETURN_IF_ERROR(ForEachKey(&Glance::PostValue, &Glance::TakeValue));
     KDB_RETURN_IF_ERROR(ForEachKey(&Glance::PostFieldExpiry, &Glance::TakeFieldExpiry));
-    return std::move(doubtful_);
+    return std::move(glanced_);
   }
 
  private:
@@ -61,7 +63,14 @@ class Glance {
     std::string type = {};
     int64_t expiry = kAbsent;
     std::vector<std::string> fields = {};
+    bool lacks_size = false;  // the source has refused MEMORY USAGE
+    bool is_unread = false;
   };
+
+  static bool PassIf(bool is_readable, Key& key) {
+    key.is_unread = !is_readable;
+    return is_readable;
+  }
 
   // Drops the keys for which `take` returns false.
   absl::Status ForEachKey(void (Glance::*post)(const Key&),
@@ -75,7 +84,8 @@ class Glance {
           if (passed) {
             equal.push_back(std::move(keys_[i]));
           } else {
-            doubtful_.push_back(std::move(keys_[i].name));
+            (keys_[i].is_unread ? glanced_.unread : glanced_.unlike)
+                .push_back(std::move(keys_[i].name));
           }
           return absl::OkStatus();
         }));
@@ -95,8 +105,7 @@ class Glance {
     KDB_ASSIGN_OR_RETURN(key.expiry, source_.NextExpiry());
     KDB_ASSIGN_OR_RETURN(const int64_t target_expiry, target_.NextExpiry());
     return key.expiry != kAbsent && sides_.SameExpiry(key.expiry, target_expiry) &&
-           (key.type == "string" || key.type == "hash" || key.type == "list" || key.type == "set" ||
-            key.type == "zset");
+           PassIf(key.type == "string" || !LengthCommandOf(key).empty(), key);
   }
 
   void PostSize(const Key& key) {
@@ -105,7 +114,24 @@ class Glance {
   absl::StatusOr<bool> TakeSize(Key& key) {
     if (key.type == "string") return true;
     KDB_ASSIGN_OR_RETURN(const Answer bytes, source_.NextOrError());
-    return bytes.type == Answer::Type::kInteger && bytes.number <= kGlanceBytes;
+    key.lacks_size = bytes.is_error();
+    return key.lacks_size ||
+           PassIf(bytes.type == Answer::Type::kInteger && bytes.number <= kGlanceBytes, key);
+  }
+
+  static std::string_view LengthCommandOf(const Key& key) {
+    if (key.type == "hash") return "HLEN";
+    if (key.type == "list") return "LLEN";
+    if (key.type == "set") return "SCARD";
+    return key.type == "zset" ? "ZCARD" : "";
+  }
+  void PostLength(const Key& key) {
+    if (key.lacks_size) source_.Post({LengthCommandOf(key), key.name});
+  }
+  absl::StatusOr<bool> TakeLength(Key& key) {
+    if (!key.lacks_size) return true;
+    KDB_ASSIGN_OR_RETURN(const Answer length, source_.NextOrError());
+    return PassIf(!length.is_error() && length.number <= kGlanceLength, key);
   }
 
   void PostValue(const Key& key) {
@@ -125,14 +151,17 @@ class Glance {
     KDB_ASSIGN_OR_RETURN(Answer source, source_.NextOrError());
     KDB_ASSIGN_OR_RETURN(Answer target, target_.NextOrError());
     if (source.is_error() || target.is_error()) return false;
-    if (key.type == "string") return source.number < kGlanceBytes && source == target;
-    if (key.type == "list") return source.items.size() <= kGlanceElements && source == target;
+    if (key.type == "string") return source == target && PassIf(source.number < kGlanceBytes, key);
+    if (key.type == "list") {
+      return source == target && PassIf(source.items.size() <= kGlanceElements, key);
+    }
     if (key.type == "zset") {
-      return source.items.size() <= 2 * kGlanceElements && SameScoredRange(source, target);
+      return SameScoredRange(source, target) &&
+             PassIf(source.items.size() <= 2 * kGlanceElements, key);
     }
     const bool is_hash = key.type == "hash";
-    return SortWholeScan(source, is_hash) && SortWholeScan(target, is_hash) && source == target &&
-           (!is_hash || KeepFields(source.items[1].items, key));
+    return PassIf(SortWholeScan(source, is_hash) && SortWholeScan(target, is_hash), key) &&
+           source == target && PassIf(!is_hash || KeepFields(source.items[1].items, key), key);
   }
 
   bool KeepFields(std::vector<Answer>& fields, Key& key) {
@@ -175,14 +204,13 @@ class Glance {
   const std::string last_byte_ = std::to_string(kGlanceBytes - 1);
   const std::string elements_ = std::to_string(kGlanceElements);
   std::vector<Key> keys_;  // equal so far
-  std::vector<std::string> doubtful_;
+  Glanced glanced_;
   size_t field_bytes_ = 0;
 };
 
 }  // namespace
 
-absl::StatusOr<std::vector<std::string>> WithoutEqualKeys(const Sides& sides,
-                                                          std::vector<std::string> keys) {
+absl::StatusOr<Glanced> GlanceAt(const Sides& sides, std::vector<std::string> keys) {
   return Glance(sides, std::move(keys)).Run();
 }
 

@@ -8,8 +8,12 @@
 
 namespace kdb::migrate::compare {
 
-// Leaves out the keys that are small and equal on both sides. The rest need a closer look.
-absl::StatusOr<std::vector<std::string>> WithoutEqualKeys(const Sides& sides,
-                                                          std::vector<std::string> keys);
+struct Glanced {
+  std::vector<std::string> unlike;  // their expiry or their small values seem to differ
+  std::vector<std::string> unread;  // they are large, or streams
+};
+
+// Leaves out the keys that are small and equal on both sides.
+absl::StatusOr<Glanced> GlanceAt(const Sides& sides, std::vector<std::string> keys);
 
 }  // namespace kdb::migrate::compare

@@ -111,10 +111,18 @@ absl::Status DropLargeKeysOfEqualOutline(const Sides& sides, std::vector<std::st
 
 absl::StatusOr<Findings> CompareKeys(const Sides& sides, std::vector<std::string> keys,
                                      NoteCounts& counts) {
-  KDB_ASSIGN_OR_RETURN(keys, WithoutEqualKeys(sides, std::move(keys)));
+  KDB_ASSIGN_OR_RETURN(Glanced glanced, GlanceAt(sides, std::move(keys)));
+  keys = std::move(glanced.unread);
+  Findings findings;
+  for (std::string& key : glanced.unlike) {
+    if (sides.rigor == Rigor::kHastyCopy) {
+      findings.emplace(std::move(key), Finding{Kind::kValue, "the sides seem to differ"});
+    } else {
+      keys.push_back(std::move(key));
+    }
+  }
   KDB_ASSIGN_OR_RETURN(const std::vector<KeyHead> sources, HeadsOf(sides.source, keys));
   KDB_ASSIGN_OR_RETURN(const std::vector<KeyHead> targets, HeadsOf(sides.target, keys));
-  Findings findings;
   for (size_t i = 0; i < keys.size(); ++i) {
     ValuePair pair(sides, keys[i]);
     absl::StatusOr<Verdict> verdict = JudgeKey(pair, sources[i], targets[i]);

@@ -61,6 +61,8 @@ class Server {
   const std::vector<uint64_t>& counts() const { return counts_; }
   // The error that kept the other databases from being read, or nothing.
   const std::string& select_refusal() const { return select_refusal_; }
+  // Without PEXPIRETIME, expiry times are only as exact as the clock.
+  bool has_expiry_time() const { return has_expiry_time_; }
   bool has_field_expiry() const { return has_field_expiry_; }
   // By the server's clock.
   int64_t NowMs() const;

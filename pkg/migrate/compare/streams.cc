@@ -192,7 +192,8 @@ class StreamPair {
                             source[0].text, QuoteKey(source[1].text), QuoteKey(target[1].text)),
                 source[0].Checksum() + source[1].Checksum() * 31 + target[1].Checksum()};
           }
-          if (source[3].number < target[3].number) {
+          const bool may_lack = pair_.sides().rigor == Rigor::kReplica;
+          if (may_lack ? source[3].number < target[3].number : source[3] != target[3]) {
             return Unequal(Kind::kGroup, "deliveries of " + source[0].text, source[3], target[3]);
           }
           if (source[3].number > target[3].number) pair_.Note(notes::kDeliveries);

@@ -11,11 +11,20 @@
 
 namespace kdb::migrate::compare {
 
-// A source and the target, with the same database selected.
+enum class Rigor : uint8_t {
+  kReplica,  // allows the differences that a correct replica has
+  kCopy,     // streams must also have the same delivery counts
+  // As kCopy, for a caller that copies each key with a finding. A small key gets no closer look
+  // after a glance, so such a key may be equal after all.
+  kHastyCopy,
+};
+
+// A source and the target, each with the database to compare selected.
 struct Sides {
   Server& source;
   Server& target;
   int64_t tolerance_ms;
+  Rigor rigor = Rigor::kReplica;
 
   bool SameExpiry(int64_t a, int64_t b) const;
   // The target may keep data that is due, because it holds expiry or has a slower clock. This never

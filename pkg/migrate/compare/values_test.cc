@@ -257,6 +257,12 @@ TEST_F(CompareStream, LetsPassWhatReplicationLeavesOut) {
       (NoteCounts{{notes::kDeliveries, 1}, {notes::kEntriesRead, 1}, {notes::kUnusedConsumer, 1}}));
 }
 
+TEST_F(CompareStream, ACopyMustHaveTheSameDeliveries) {
+  options_.rigor = Rigor::kCopy;
+  ExpectWith("XPENDING", Pending("c", 500, 1), Kind::kGroup,
+             "group \"g\": deliveries of 1-0: 2 on the source, 1 on the target");
+}
+
 TEST_F(CompareStream, LeavesTooManyGroupsUnchecked) {
   const std::string many = RespArray(Lines(5001, RespArray({RespText("name"), RespText("g")})));
   ExpectWith("XINFO GROUPS", many, Kind::kUnchecked, "the stream has more than 5000 groups");

@@ -6,11 +6,12 @@
 
 namespace kdb::migrate::follow {
 
-// Deletes the libraries, the databases that the import has written, and the marks. It changes
-// nothing and returns false if there are no marks.
+// Deletes the libraries and databases that the ledger's import has written, and the marks. It
+// changes nothing and returns false if there are no marks.
 absl::StatusOr<bool> EmptyUnfinishedImport(const Options& options, Runtime& runtime,
                                            Ledger& ledger);
-// Also ends the expiry pause. It uses only the options' target.
+// Does that for the import with the options' databases, and ends the expiry pause. It needs no
+// source.
 absl::Status Abandon(const Options& options, Runtime& runtime);
 
 }  // namespace kdb::migrate::follow

@@ -20,6 +20,7 @@
 #include "pkg/migrate/follow/peer.h"
 #include "pkg/rdb/file_writer.h"
 #include "pkg/rdb/output.h"
+#include "pkg/rdb/payload.h"
 
 namespace kdb::migrate::follow {
 
@@ -81,6 +82,7 @@ class FakeServer {
       for (size_t i = 1; i < command.size(); i += 2) keys[command[i]].text = command[i + 1];
     } else if (name == "SET") {
       keys[command[1]].text = command[2];
+      keys[command[1]].expiry = command.size() == 5 ? std::stoll(command[4]) : -1;
     } else if (name == "APPEND") {
       keys[command[1]].text += command[2];
     } else if (name == "PEXPIREAT") {
@@ -187,6 +189,7 @@ class FakeTarget final : public FakeServer {
     return Fate::kAnswered;
   };
   std::string hold = "0";
+  std::string clients;  // the reply to CLIENT LIST
 
  private:
   std::optional<std::string> Serve(const Command& command, Session& session) override {
@@ -201,6 +204,8 @@ class FakeTarget final : public FakeServer {
       session.watched.emplace(command[1], versions_[command[1]]);
     } else if (name == "UNWATCH") {
       session.watched.clear();
+    } else if (name == "CLIENT") {
+      return RespText(clients);
     } else if (name == "FLUSHDB") {
       data.databases[session.database].clear();
     } else if (name == "CONFIG") {
@@ -267,11 +272,13 @@ class FakeSource final : public FakeServer {
   std::string stream;
   std::string info;      // its lines win over the usual ones
   std::string clients;   // the reply to CLIENT LIST
+  std::string events;    // the setting notify-keyspace-events
   std::string pause_ms;  // of the last CLIENT PAUSE
   bool has_disk = true;
   int snapshots = 0;
   int pauses = 0;  // since the last CLIENT UNPAUSE
   std::function<void()> on_unpause = [] {};
+  std::function<void(const std::string& key)> on_dump = [](const std::string&) {};
 
  private:
   std::optional<std::string> Serve(const Command& command, Session& session) override {
@@ -282,8 +289,11 @@ class FakeSource final : public FakeServer {
                       "\ncmdstat_del:calls={},usec=1\n",
                       info, history, stream.size(), calls_));
     }
+    if (command[0] == "CONFIG") return RespArray({RespText(command[2]), RespText(events)});
+    if (command[0] == "DUMP") return Dump(data.databases[session.database], command[1]);
     if (command[0] == "CLIENT" && command[1] == "LIST") return RespText(clients);
     if (command[0] == "CLIENT") {
+      if (command[1] == "PAUSE" && command[2] == "0") return "+OK\r\n";
       if (command[1] == "PAUSE") pause_ms = command[2];
       pauses = command[1] == "PAUSE" ? pauses + 1 : 0;
       if (pauses == 0) on_unpause();
@@ -304,6 +314,14 @@ class FakeSource final : public FakeServer {
     return session.streamed < stream.size()
                ? stream.substr(std::exchange(session.streamed, stream.size()))
                : "";
+  }
+
+  std::string Dump(const compare::FakeRedis::Database& keys, const std::string& key) const {
+    on_dump(key);
+    if (!keys.contains(key)) return "$-1\r\n";
+    rdb::PayloadEncoder payload(rdb::Kind::kString);
+    payload.Add(rdb::Text{keys.at(key).text});
+    return RespText(payload.Finish());
   }
 
   std::string Snapshot() const {

@@ -53,6 +53,7 @@ class FollowFixture : public ::testing::Test {
     ++options_.run_id;
     const Result result = Follow(options_, *runtime_);
     said_ = runtime_->said;
+    warning_ = result.warning;
     EXPECT_EQ(result.ending, ending) << said_ << result.error;
     EXPECT_THAT(result.error, HasSubstr(words));
     runtime_ = std::make_unique<FakeRuntime>();
@@ -74,6 +75,7 @@ class FollowFixture : public ::testing::Test {
   Options options_;
   std::unique_ptr<FakeRuntime> runtime_ = std::make_unique<FakeRuntime>();
   std::string said_;
+  std::string warning_;
 };
 
 }  // namespace kdb::migrate::follow

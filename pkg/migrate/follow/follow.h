@@ -10,7 +10,8 @@ namespace kdb::migrate::follow {
 
 struct Result {
   Ending ending = Ending::kStopped;
-  std::string error;  // the cause, and advice on a second line
+  std::string error;         // the cause, and advice on a second line
+  std::string warning = {};  // what the user must know even after a success
 };
 
 // Returns when all of its workers have ended. It stops `runtime`.

@@ -132,8 +132,9 @@ TEST_F(FollowTest, WritesNothingIfItCannotBegin) {
   ExpectEnding(Ending::kStopped, "--scratch");
   source_.Do("SET big " + std::string(1001, 'x'));
   ExpectEnding(Ending::kStopped, "max-bulk (1000 bytes): 1 (\"big\")");
-  source_.scripted["PSYNC"] = "-NOPERM no\r\n";
-  ExpectEnding(Ending::kStopped, "PSYNC was refused: NOPERM no");
+  source_.scripted = {{"PSYNC", "-NOPERM no\r\n"}, {"DUMP", "-NOPERM neither\r\n"}};
+  ExpectEnding(Ending::kStopped, "DUMP was refused: NOPERM neither; allow +dump, or import an RDB");
+  EXPECT_THAT(said_, HasSubstr("PSYNC was refused: NOPERM no"));
   source_.info = "eraftkdb_version:0.8.0\n";
   ExpectEnding(Ending::kStopped, "the server is an ERaftKDB");
   options_.source = options_.target;

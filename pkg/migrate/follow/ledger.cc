@@ -44,9 +44,10 @@ std::vector<const Write*> Lacking(std::span<const Write> writes, const Lanes& la
 
 }  // namespace
 
-Ledger::Ledger(Runtime& runtime, const std::string& address, const Access& access, uint64_t owner)
+Ledger::Ledger(Runtime& runtime, const std::string& address, const Access& access, uint64_t owner,
+               uint8_t home)
     : runtime_(runtime), owner_(owner), max_writes_(kMostWritesAtOnce) {
-  for (size_t lane = 0; lane < kLanes; ++lane) peers_.emplace_back(address, access);
+  for (size_t lane = 0; lane < kLanes; ++lane) peers_.emplace_back(address, access, home);
 }
 
 absl::StatusOr<std::vector<Mark>> Ledger::Read() {
@@ -80,7 +81,7 @@ absl::StatusOr<Mark*> Ledger::Own(std::optional<Mark>& mark) const {
   if (!mark) {
     return absl::AbortedError(
         "the import's offsets are gone from the target: a client or another import has deleted "
-        "them; unless that import goes on, empty the target with FLUSHALL");
+        "them; unless that import goes on, empty the import's databases with FLUSHDB");
   }
   if (mark->owner == owner_) return &*mark;
   return absl::AbortedError("another import has taken over the target; run only one at a time");
@@ -249,7 +250,7 @@ absl::Status Ledger::DeleteKeys(uint8_t database, std::string_view slots) {
     cursor = page[0].text;
     std::vector<std::string_view> args = {"UNLINK"};
     for (const Answer& key : page[1].items) {
-      const bool is_mark = database == 0 && key.text.starts_with(compare::kOffsetKeyPrefix);
+      const bool is_mark = key.text.starts_with(compare::kOffsetKeyPrefix);
       if (!is_mark && HasKey(slots, key.text)) args.push_back(key.text);
     }
     if (args.size() == 1) continue;
@@ -257,7 +258,7 @@ absl::Status Ledger::DeleteKeys(uint8_t database, std::string_view slots) {
     const Write* const writes[] = {&deletion};
     KDB_RETURN_IF_ERROR(Rewrite([this](auto& mark) { return Own(mark).status(); }, writes));
   } while (cursor != "0");
-  return scanner.Call({"SELECT", "0"}).status();
+  return scanner.Call({"SELECT", std::to_string(home())}).status();
 }
 
 // The marks cannot tell whether such a write was executed, so it is sent once and never again.

@@ -18,7 +18,11 @@ namespace kdb::migrate::follow {
 class Ledger {
  public:
   // `owner` differs from that of every other run. `access` outlives the ledger.
-  Ledger(Runtime& runtime, const std::string& address, const Access& access, uint64_t owner);
+  // The marks are in `home`.
+  Ledger(Runtime& runtime, const std::string& address, const Access& access, uint64_t owner,
+         uint8_t home = 0);
+
+  uint8_t home() const { return peers_[0].database(); }
 
   // Returns the marks that exist.
   absl::StatusOr<std::vector<Mark>> Read();

@@ -14,39 +14,26 @@ constexpr Millis kLookInterval(500);
 constexpr int kMaxSnapshots = 3;
 // After a shorter read the link waits a moment, so that the next one takes many writes.
 constexpr size_t kBusyReadBytes = 8 << 10;
-constexpr size_t kMaxSeenReplicas = 32;
 
 }  // namespace
 
 Link::Link(Runtime& runtime, const Access& access, const SourceState& primary,
            uint64_t max_spool_bytes)
-    : runtime_(runtime),
+    : Primary(runtime, access, primary),
+      runtime_(runtime),
       access_(access),
       first_(primary),
       spool_(runtime, max_spool_bytes),
       watcher_(primary.address, access),
-      relatives_(primary.relatives),
-      address_(primary.address) {
-  RememberReplicas();
-}
-
-std::string Link::address() const {
-  MutexLock lock(mutex_);
-  return address_;
-}
-
-std::string Link::history() const {
-  MutexLock lock(mutex_);
-  return history_;
+      relatives_(primary.relatives) {
+  RememberReplicas(relatives_);
 }
 
 void Link::Adopt(const std::string& address) {
   watcher_.Close();
   watcher_.MoveTo(address);
   reported_ = 0;
-  MutexLock lock(mutex_);
-  address_ = address;
-  history_ = psync_->start().history;
+  MoveTo(address, psync_->start().history);
 }
 
 absl::StatusOr<SourceState> Link::AwaitState(Peer& peer) const {
@@ -56,38 +43,6 @@ absl::StatusOr<SourceState> Link::AwaitState(Peer& peer) const {
     KDB_RETURN_IF_ERROR(RequireUnchanged(state, peer));
     return state;
   });
-}
-
-// A promoted replica leaves its primary's list at once.
-void Link::RememberReplicas() {
-  MutexLock lock(mutex_);
-  for (const std::string& replica : relatives_) {
-    std::erase(seen_replicas_, replica);
-    seen_replicas_.push_back(replica);
-    if (seen_replicas_.size() > kMaxSeenReplicas) seen_replicas_.pop_front();
-  }
-}
-
-std::deque<std::string> Link::replicas() const {
-  MutexLock lock(mutex_);
-  return seen_replicas_;
-}
-
-absl::Status Link::CheckReplicas(bool warns) const {
-  for (const std::string& replica : replicas()) {
-    KDB_RETURN_IF_ERROR(runtime_.Sleep(Millis(0)));
-    Peer peer(replica, access_);
-    const absl::StatusOr<SourceState> state = Inspect(peer);
-    if (!state.ok()) {
-      if (!warns) continue;
-      runtime_.Say("warning: cannot tell whether a replica was promoted: " +
-                   MessageOf(state.status()));
-    } else if (state->is_primary && state->former_history == history()) {
-      return absl::AbortedError(
-          fmt::format("the replica {} was promoted, and may have taken writes", replica));
-    }
-  }
-  return absl::OkStatus();
 }
 
 absl::Status Link::RequireUnchanged(const SourceState& state, Peer& peer) const {
@@ -102,9 +57,10 @@ absl::Status Link::RequireUnchanged(const SourceState& state, Peer& peer) const 
                   state.address));
 }
 
-absl::Status Link::FetchSnapshot() {
+absl::Status Link::RequestSnapshot() {
   absl::StatusOr<std::unique_ptr<File>> file = runtime_.NewFile();
   KDB_RETURN_IF_ERROR(ScratchError(file.status()));
+  snapshot_ = *std::move(file);
   KDB_RETURN_IF_ERROR(ScratchError(runtime_.CheckRoom(0)));  // before the source forks
   KDB_ASSIGN_OR_RETURN(const SourceState primary, PrimaryOf(first_.address, access_));
   if (snapshots_ == kMaxSnapshots) {
@@ -113,15 +69,22 @@ absl::Status Link::FetchSnapshot() {
                     "disk or client-output-buffer-limit",
                     primary.address, kMaxSnapshots));
   }
-  runtime_.Say(fmt::format("source {}: snapshot requested", primary.address));
   KDB_ASSIGN_OR_RETURN(psync_, Psync::Open(runtime_, {primary.address, access_}, std::nullopt));
+  runtime_.Say(fmt::format("source {}: snapshot requested", primary.address));
   ++snapshots_;
-  KDB_RETURN_IF_ERROR(psync_->ReceiveSnapshot(**file, [&](uint64_t bytes, uint64_t total) {
-    snapshot_bytes_ = bytes;
-    snapshot_total_ = total;
-  }));
   Adopt(primary.address);
-  snapshot_ = *std::move(file);
+  return absl::OkStatus();
+}
+
+absl::Status Link::FetchSnapshot() {
+  if (psync_ == nullptr) KDB_RETURN_IF_ERROR(RequestSnapshot());
+  const absl::Status status =
+      psync_->ReceiveSnapshot(*snapshot_, [&](uint64_t bytes, uint64_t total) {
+        snapshot_bytes_ = bytes;
+        snapshot_total_ = total;
+      });
+  if (!status.ok()) psync_.reset();
+  KDB_RETURN_IF_ERROR(status);
   start_ = psync_->start();
   received_ = applied_ = start_.offset;
   is_streaming_ = true;
@@ -165,7 +128,7 @@ absl::Status Link::Pump() {
   KDB_RETURN_IF_ERROR(RequireUnchanged(*state, watcher_));
   reported_ = state->offset;
   relatives_ = std::move(state->relatives);
-  RememberReplicas();
+  RememberReplicas(relatives_);
   return absl::OkStatus();
 }
 

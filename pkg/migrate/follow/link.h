@@ -10,21 +10,23 @@
 #include <utility>
 #include <vector>
 
-#include "pkg/base/mutex.h"
+#include "pkg/migrate/follow/primary.h"
 #include "pkg/migrate/follow/psync.h"
 #include "pkg/migrate/follow/source.h"
 #include "pkg/migrate/follow/spool.h"
 
 namespace kdb::migrate::follow {
 
-// One thread calls Resume and Step. The other methods are thread-safe.
-class Link {
+// One thread at a time calls Resume, RequestSnapshot and Step. The other methods are thread-safe.
+class Link : public Primary {
  public:
   Link(Runtime& runtime, const Access& access, const SourceState& primary,
        uint64_t max_spool_bytes);
 
   // Goes on from `oldest` without a snapshot. Parts of the target may have reached `newest`.
   absl::Status Resume(const Position& oldest, const Position& newest);
+  // Step does this if necessary. PERMISSION_DENIED: the source refuses PSYNC.
+  absl::Status RequestSnapshot();
   // Receives the whole snapshot, or spools some writes.
   absl::StatusOr<Millis> Step();
 
@@ -43,17 +45,9 @@ class Link {
   void set_applied(int64_t offset) { applied_ = offset; }
 
   const SourceState& first_state() const { return first_; }
-  std::string address() const;
-  std::string history() const;
-  Peer NewPeer() const { return {address(), access_}; }
   // Asks the primary through `peer`, and waits through a fail-over. DATA_LOSS: its slots have
   // changed.
   absl::StatusOr<SourceState> AwaitState(Peer& peer) const;
-  // Asks the replicas that the primary has had during this run. ABORTED: one has become a primary,
-  // so it may have writes that the stream lacks. If it `warns`, it names a silent replica.
-  absl::Status CheckReplicas(bool warns = true) const;
-  std::deque<std::string> replicas() const;
-  Peer NewPeer(const std::string& address) const { return {address, access_}; }
 
  private:
   absl::Status RequireUnchanged(const SourceState& state, Peer& peer) const;
@@ -61,7 +55,6 @@ class Link {
   absl::Status Reconnect(const Position& newest);
   absl::Status Pump();
   void Adopt(const std::string& address);
-  void RememberReplicas();
 
   Runtime& runtime_;
   const Access& access_;
@@ -84,11 +77,6 @@ class Link {
   std::atomic<int64_t> reported_ = 0;
   std::atomic<int64_t> received_ = 0;
   std::atomic<int64_t> applied_ = 0;
-
-  mutable Mutex mutex_;
-  std::string address_ ABSL_GUARDED_BY(mutex_);
-  std::string history_ ABSL_GUARDED_BY(mutex_);
-  std::deque<std::string> seen_replicas_ ABSL_GUARDED_BY(mutex_);  // the last seen comes last
 };
 
 // In the order of Mark::positions.

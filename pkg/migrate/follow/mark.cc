@@ -64,7 +64,7 @@ absl::StatusOr<Mark> DecodeMark(const std::string& text) {
   mark.databases = databases;
   if (version != kMarkVersion || in.get() != ';') {
     return absl::FailedPreconditionError(fmt::format(
-        "the target's keys {}* are damaged, or from another release; empty it with FLUSHALL",
+        "the target's keys {}* are damaged, or from another release; empty their database",
         compare::kOffsetKeyPrefix));
   }
   std::getline(in, mark.obstacle);

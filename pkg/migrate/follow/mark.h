@@ -17,7 +17,7 @@ inline constexpr size_t kLanes = 16;
 using Lanes = std::bitset<kLanes>;
 
 size_t LaneOf(std::string_view key, uint8_t database);
-// The key is in database 0, and in that lane.
+// In database 0, the key is in that lane.
 const std::string& MarkKey(size_t lane);
 // Returns the keys of all lanes, in order.
 const std::vector<std::string>& MarkKeys();

@@ -39,6 +39,7 @@ absl::Status Peer::Open() {
   connection_ = *std::move(connection);
   reader_ = std::make_unique<compare::AnswerReader>(*connection_);
   KDB_RETURN_IF_ERROR(LogIn());
+  if (database_ != 0) KDB_RETURN_IF_ERROR(Call({"SELECT", std::to_string(database_)}).status());
   // Users look for their own clients in the source's CLIENT LIST. A refusal does no harm.
   if (access_.client_name.empty()) return absl::OkStatus();
   return CallOrError({"CLIENT", "SETNAME", access_.client_name}).status();

@@ -1,6 +1,7 @@
 // A connection to a source or to the proxy that reconnects after an error.
 #pragma once
 
+#include <cstdint>
 #include <initializer_list>
 #include <memory>
 #include <span>
@@ -23,8 +24,11 @@ std::string Encode(Words words);
 // logs in. Errors name the server. Not thread-safe.
 class Peer {
  public:
-  // `access` outlives it.
-  Peer(std::string address, const Access& access) : address_(std::move(address)), access_(access) {}
+  // `access` outlives it. Each new connection selects `database`.
+  Peer(std::string address, const Access& access, uint8_t database = 0)
+      : address_(std::move(address)), access_(access), database_(database) {}
+
+  uint8_t database() const { return database_; }
 
   const std::string& address() const { return address_; }
   void MoveTo(const std::string& address);
@@ -54,6 +58,7 @@ class Peer {
 
   std::string address_;
   const Access& access_;
+  uint8_t database_;
   std::unique_ptr<client::Connection> connection_;
   std::unique_ptr<compare::AnswerReader> reader_;
   compare::Keep keep_ = kUsual;

@@ -54,10 +54,9 @@ absl::StatusOr<std::unique_ptr<Psync>> Psync::Open(Runtime& runtime, Peer source
       answer.is_error() ? absl::PermissionDeniedError(answer.text) : psync->Request(position);
   if (status.ok()) return psync;
   if (!absl::IsPermissionDenied(status)) return status;
-  return absl::PermissionDeniedError(fmt::format(
-      "source {}: PSYNC was refused: {}; its user needs +psync +replconf. If the service has no "
-      "PSYNC, import an RDB file, or see \"Migrate from Redis\" in the manual",
-      source.address(), MessageOf(status)));
+  return absl::PermissionDeniedError(
+      fmt::format("source {}: PSYNC was refused: {}; a user needs +psync +replconf for that",
+                  source.address(), MessageOf(status)));
 }
 
 absl::Status Psync::Request(const std::optional<Position>& position) {

@@ -9,55 +9,11 @@
 
 #include "pkg/base/status.h"
 #include "pkg/base/text.h"
+#include "pkg/migrate/follow/ledger_sink.h"
 #include "pkg/migrate/import/file_source.h"
 #include "pkg/migrate/import/loader.h"
-#include "pkg/migrate/import/pipeline.h"
-#include "pkg/resp/integer.h"
 
 namespace kdb::migrate::follow {
-namespace {
-
-constexpr size_t kComparedMembers = 1 << 20;  // 16 MiB of hashes
-
-// It serves a load with Existing::kReplace, which needs no replies.
-class LedgerSink final : public CommandSink {
- public:
-  LedgerSink(Ledger& ledger, size_t source) : ledger_(ledger), source_(source) {}
-
-  absl::Status Drain() override {
-    cost_ = 0;
-    return ledger_.Apply(source_, std::exchange(writes_, {}), position_);
-  }
-
- private:
-  absl::Status Enqueue(Args args, std::string_view /*subject*/, uint64_t elements,
-                       uint64_t* /*declined*/) override {
-    if (args[0] == "SELECT") {
-      position_.database = resp::ParseInteger(args[1]).value_or(-1);
-      return absl::OkStatus();
-    }
-    KDB_ASSIGN_OR_RETURN(Write write, WriteOf(args, position_.database, ++position_.offset));
-    // An unguarded write would clear the obstacle that marks the load.
-    if (write.kind == Write::Kind::kStepwise) write.kind = Write::Kind::kPlain;
-    cost_ += write.request.size() + elements * Pipeline::kBytesPerElement;
-    writes_.push_back(std::move(write));
-    return cost_ < kBatchCost ? absl::OkStatus() : Drain();
-  }
-
-  absl::StatusOr<resp::Reply> Execute(Args args) override {
-    KDB_RETURN_IF_ERROR(Post(args, ""));
-    KDB_RETURN_IF_ERROR(Drain());
-    return resp::Reply();
-  }
-
-  Ledger& ledger_;
-  const size_t source_;
-  Position position_;
-  std::vector<Write> writes_;
-  uint64_t cost_ = 0;
-};
-
-}  // namespace
 
 absl::Status Snapshots::Await(Links& links) {
   meter_.Enter(Phase::kReceiving);
@@ -125,7 +81,7 @@ absl::StatusOr<uint64_t> Snapshots::Load(Ledger& ledger) {
   for (size_t source = 0; source < snapshots_.size(); ++source) {
     const Snapshot snapshot = std::move(snapshots_[source]);
     rdb::Input in = Read(snapshot, 0, snapshot.survey.options.limits);
-    LedgerSink sink(ledger, source);
+    LedgerSink sink(ledger, source, Position());
     KDB_RETURN_IF_ERROR(
         LoadFile(in, snapshot.survey, {.existing = Existing::kReplace}, sink).status());
     keys += snapshot.survey.keys();

@@ -92,8 +92,19 @@ absl::StatusOr<SourceState> Inspect(Peer& source) {
                     "and the target are the same server. Pass the Redis as --from",
                     source.address()));
   }
+  if (text("redis_mode") == "sentinel" || text("server_mode") == "sentinel") {
+    return absl::InvalidArgumentError(
+        fmt::format("source {}: the server is a Sentinel; pass its primary as --from. SENTINEL "
+                    "GET-MASTER-ADDR-BY-NAME names the primary",
+                    source.address()));
+  }
   SourceState state;
   state.address = source.address();
+  state.run_id = text("run_id");
+  state.backlog_bytes = number("repl_backlog_size");
+  if (number("maxmemory") > 0 && text("maxmemory_policy") != "noeviction") {
+    state.eviction = text("maxmemory_policy");
+  }
   state.is_primary = text("role") == "master";
   state.sends_relative_times = std::strtol(text("redis_version").c_str(), nullptr, 10) < 7;
   state.history = text("master_replid");

@@ -13,6 +13,7 @@ namespace kdb::migrate::follow {
 
 struct SourceState {
   std::string address;
+  std::string run_id;
   bool is_primary = false;
   bool is_in_cluster = false;
   bool sends_relative_times = false;  // before Redis 7.0
@@ -21,7 +22,9 @@ struct SourceState {
   // After a fail-over, it shares the former history up to and including this offset.
   std::string former_history;
   int64_t former_end = 0;
-  int64_t backlog_start = 0;           // it can send what follows this offset
+  int64_t backlog_start = 0;  // it can send what follows this offset
+  int64_t backlog_bytes = 0;
+  std::string eviction;                // the policy of a cache, or nothing
   std::vector<std::string> relatives;  // its primary first, and then its replicas
   std::string slots;                   // in a Redis Cluster, with those that are moving
   std::optional<int64_t> write_calls;  // by clients and scripts; expiry does not count

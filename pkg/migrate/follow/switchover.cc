@@ -4,26 +4,18 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <utility>
 
 #include "pkg/base/status.h"
-#include "pkg/migrate/follow/clients.h"
-#include "pkg/migrate/quote_key.h"
-#include "pkg/redis/ascii.h"
 
 namespace kdb::migrate::follow {
 namespace {
 
-constexpr Millis kWordInterval(100);
 constexpr Millis kQuietTime(1000);
-// The writers that waited in the pause get this long to show up.
-constexpr Millis kLastWatch(1000);
 // The lag lengthens the pause. The bound grows with each try, so that a slow target can switch too.
 constexpr Millis kShortLag(250);
 constexpr Millis kLongestLag(5000);
-constexpr Millis kReplicaCheckInterval(1000);
 constexpr int kMaxComparisons = 10;
 
 }  // namespace
@@ -32,7 +24,7 @@ Switchover::Switchover(const Parts& parts)
     : parts_(parts),
       runtime_(parts.runtime),
       verifier_(parts.runtime, parts.options, parts.links, parts.meter),
-      pause_(parts.runtime, parts.links, parts.options.max_pause) {
+      pause_(parts.runtime, primaries_, parts.options.max_pause) {
   for (const Link& link : parts.links) sources_.push_back(link.NewPeer());
 }
 
@@ -59,7 +51,7 @@ void Switchover::StartApplying() {
 // Another run would need the source's backlog to cover the time in which the user removes the
 // cause.
 bool Switchover::FollowAgain(const absl::Status& failure) {
-  if (!is_attended_ || !can_follow_ || ending_ != Ending::kRejected) return false;
+  if (!parts_.dialog.is_attended() || !can_follow_ || ending_ != Ending::kRejected) return false;
   if (!runtime_.Sleep(Millis(0)).ok() || !pause_.End().ok()) return false;
   ending_ = Ending::kStopped;
   if (holding_ == nullptr) holding_ = parts_.hold.KeepRenewing();
@@ -69,25 +61,6 @@ bool Switchover::FollowAgain(const absl::Status& failure) {
       "any named keys at the source, or delete extra keys at the target, and try again",
       MessageOf(failure)));
   return true;
-}
-
-Switchover::Word Switchover::Heard(std::initializer_list<Word> wanted) {
-  constexpr std::pair<std::string_view, Word> kWords[] = {
-      {"prepare", Word::kPrepare}, {"switch", Word::kSwitch}, {"done", Word::kDone}};
-  Word heard = Word::kNone;
-  while (const std::optional<std::string> text = runtime_.NextWord()) {
-    Word word = Word::kNone;
-    for (const auto& [name, each] : kWords)
-      word = redis::EqualsIgnoreCase(*text, name) ? each : word;
-    if (std::ranges::find(wanted, word) != wanted.end()) {
-      heard = word;
-    } else {
-      runtime_.Say(fmt::format(
-          "ignored {}: type prepare, then switch, and then done, each when you are asked to",
-          QuoteKey(*text)));
-    }
-  }
-  return heard;
 }
 
 absl::StatusOr<std::vector<SourceState>> Switchover::CatchUp() {
@@ -125,31 +98,15 @@ absl::Status Switchover::AwaitQuiet() {
 }
 
 absl::Status Switchover::CutOver() {
-  KDB_RETURN_IF_ERROR(AwaitCaughtUp());
-  KDB_ASSIGN_OR_RETURN(const Word asked, AwaitRequest());
-  KDB_RETURN_IF_ERROR(Compare());
-  KDB_RETURN_IF_ERROR(AwaitWorkers(asked));
-  KDB_ASSIGN_OR_RETURN(std::vector<SourceState> states, Stop());
-  return Switch(std::move(states));
-}
-
-absl::Status Switchover::AwaitCaughtUp() {
+  const auto idle = [] { return absl::OkStatus(); };
   parts_.meter.Enter(Phase::kFollowing);
   KDB_RETURN_IF_ERROR(AwaitShortLag());
-  parts_.meter.Enter(Phase::kCaughtUp);
-  runtime_.Say(switches_at_once_ ? "caught up; switching"
-                                 : "caught up; type prepare when the clients are ready to move");
-  return absl::OkStatus();
-}
-
-absl::StatusOr<Switchover::Word> Switchover::AwaitRequest() {
-  while (true) {
-    const Word word = Heard({Word::kPrepare, Word::kSwitch});
-    is_attended_ |= word == Word::kPrepare;
-    if (std::exchange(switches_at_once_, false) && word == Word::kNone) return Word::kSwitch;
-    if (word != Word::kNone) return word;
-    KDB_RETURN_IF_ERROR(runtime_.Sleep(kWordInterval));
-  }
+  KDB_ASSIGN_OR_RETURN(const Dialog::Word asked, parts_.dialog.AwaitRequest(idle));
+  KDB_RETURN_IF_ERROR(Compare());
+  runtime_.Say(ForecastOfStop(kShortLag + verifier_.EstimateStopped()));
+  KDB_RETURN_IF_ERROR(parts_.dialog.AwaitWorkers(asked, primaries_, idle));
+  KDB_ASSIGN_OR_RETURN(std::vector<SourceState> states, Stop());
+  return Switch(std::move(states));
 }
 
 absl::Status Switchover::Compare() {
@@ -161,35 +118,6 @@ absl::Status Switchover::Compare() {
       verifier_.CompareRunning([this] { return CatchUp().status(); }, doubts_ == 0);
   if (verifier_.found_differences()) ending_ = Ending::kRejected;
   return status;
-}
-
-// A stopping worker ends its blocking pop before it finishes its jobs. So only the user knows when
-// the workers have stopped. Scripts of earlier releases stop the workers after the switch, and must
-// not wait here.
-absl::Status Switchover::AwaitWorkers(Word asked) {
-  for (;; asked = Word::kPrepare) {
-    const SourceClients clients = ListClients(parts_.links, sources_);
-    if (clients.has_sentinel) {
-      runtime_.Say(
-          "warning: Sentinel may take the pause for a failure; raise its "
-          "down-after-milliseconds above the time that your clients need to move");
-    }
-    if (!clients.unknown.empty()) {
-      runtime_.Say("warning: cannot look for workers: " + clients.unknown);
-    }
-    if (!clients.workers.empty()) {
-      runtime_.Say(
-          fmt::format("warning: a job that a worker holds in the pause can be lost or run "
-                      "twice. The source has these workers: {}",
-                      NameClients(clients.workers)));
-    }
-    const bool asks_again = parts_.options.at_terminal && !clients.workers.empty();
-    if (asked == Word::kSwitch && !asks_again) return absl::OkStatus();
-    parts_.meter.Enter(Phase::kPrepared);
-    runtime_.Say("prepared; stop all workers, let them finish their jobs, and then type switch");
-    KDB_ASSIGN_OR_RETURN(const Word word, AwaitRequest());
-    if (word == Word::kSwitch) return absl::OkStatus();
-  }
 }
 
 absl::StatusOr<std::vector<SourceState>> Switchover::Stop() {
@@ -250,7 +178,10 @@ absl::Status Switchover::Switch(std::vector<SourceState> states) {
   KDB_RETURN_IF_ERROR(compared);
   KDB_RETURN_IF_ERROR(pause_.Keep());
   KDB_RETURN_IF_ERROR(Release(late));
-  return AwaitConfirmation(late);
+  KDB_RETURN_IF_ERROR(
+      parts_.dialog.AwaitConfirmation(primaries_, pause_, paused_, [&] { return late.Check(); }));
+  runtime_.Say(std::string(kSwitchedLine));
+  return absl::OkStatus();
 }
 
 // The marks go before the clients come, so --restart can never empty a target that is in use.
@@ -264,57 +195,6 @@ absl::Status Switchover::Release(LateWrites& late) {
   KDB_RETURN_IF_ERROR(parts_.ledger.Remove());
   ending_ = Ending::kUnconfirmed;
   return runtime_.Sleep(Millis(0));
-}
-
-absl::Status Switchover::Watch(LateWrites& late) {
-  KDB_RETURN_IF_ERROR(late.Check());
-  if (runtime_.clock().Now() >= next_replica_check_) {
-    for (const Link& link : parts_.links) KDB_RETURN_IF_ERROR(link.CheckReplicas(/*warns=*/false));
-    next_replica_check_ = runtime_.clock().Now() + kReplicaCheckInterval;
-  }
-  return runtime_.Sleep(kWordInterval);
-}
-
-// The end of the pause would hand a forgotten worker all the jobs that the target has too.
-absl::Status Switchover::AwaitNoWriters(LateWrites& late) {
-  const SteadyTime deadline = runtime_.clock().Now() + runtime_.patience();
-  for (bool told = false; pause_.is_on(); told = true) {
-    const SourceClients clients = ListClients(parts_.links, sources_);
-    if (clients.writers.empty()) {
-      if (clients.unknown.empty()) break;
-      runtime_.Say("warning: cannot look for waiting writers: " + clients.unknown);
-      break;
-    }
-    const std::string writers = NameClients(clients.writers);
-    if (runtime_.clock().Now() >= deadline) {
-      KDB_RETURN_IF_ERROR(pause_.Leave());
-      return absl::AbortedError(fmt::format(
-          "these clients still wait to write to the source, which stays paused for an hour: {}",
-          writers));
-    }
-    if (!told)
-      runtime_.Say("the pause goes on until these writers have left the source: " + writers);
-    KDB_RETURN_IF_ERROR(Watch(late));
-  }
-  return absl::OkStatus();
-}
-
-absl::Status Switchover::AwaitConfirmation(LateWrites& late) {
-  Heard({Word::kSwitch});  // drops a confirmation that came too early
-  parts_.meter.Enter(Phase::kClientsMayMove);
-  runtime_.Say(
-      fmt::format("clients may move to {} ({:.1f} s after the pause began); type done when all "
-                  "have left the source",
-                  parts_.options.target, Seconds(runtime_.clock().Now() - paused_)));
-  while (Heard({Word::kDone}) == Word::kNone) KDB_RETURN_IF_ERROR(Watch(late));
-  KDB_RETURN_IF_ERROR(AwaitNoWriters(late));
-  KDB_RETURN_IF_ERROR(pause_.End());
-  KDB_RETURN_IF_ERROR(runtime_.Sleep(kLastWatch));
-  for (const Link& link : parts_.links) KDB_RETURN_IF_ERROR(link.CheckReplicas());
-  KDB_RETURN_IF_ERROR(late.Check());
-  ending_ = Ending::kSwitched;
-  runtime_.Say("switched: the target has every write of the source, which you can now shut down");
-  return absl::OkStatus();
 }
 
 }  // namespace kdb::migrate::follow

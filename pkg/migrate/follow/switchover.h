@@ -2,15 +2,15 @@
 #pragma once
 
 #include <cstdint>
-#include <initializer_list>
 #include <memory>
 #include <vector>
 
 #include "pkg/migrate/follow/applier.h"
+#include "pkg/migrate/follow/cutover/dialog.h"
+#include "pkg/migrate/follow/cutover/pause.h"
 #include "pkg/migrate/follow/hold.h"
 #include "pkg/migrate/follow/late_writes.h"
 #include "pkg/migrate/follow/options.h"
-#include "pkg/migrate/follow/pause.h"
 #include "pkg/migrate/follow/verifier.h"
 
 namespace kdb::migrate::follow {
@@ -27,57 +27,42 @@ class Switchover {
     Applier& applier;
     Hold& hold;
     Meter& meter;
+    Dialog& dialog;
   };
 
   explicit Switchover(const Parts& parts);
 
-  // An error has stopped the runtime, and ending() says what it means.
+  // An error has stopped the runtime, and ending() says what the error means.
   absl::Status Run();
   Ending ending() const { return ending_; }
 
  private:
-  enum class Word : uint8_t { kNone, kPrepare, kSwitch, kDone };
-
   // Goes from the first word to the confirmation.
   absl::Status CutOver();
   // Resumes following after a failed cutover. Returns false if the import must end instead.
   bool FollowAgain(const absl::Status& failure);
-  absl::Status AwaitCaughtUp();
-  // Returns kPrepare or kSwitch.
-  absl::StatusOr<Word> AwaitRequest();
   // Compares all keys under writes.
   absl::Status Compare();
-  // Names the workers, and returns when the user wants the pause.
-  absl::Status AwaitWorkers(Word asked);
   // Returns the states at which the target stands, with the applier stopped.
   absl::StatusOr<std::vector<SourceState>> Stop();
   absl::Status RequireNoPromotion();
   absl::Status Switch(std::vector<SourceState> states);
   absl::Status Release(LateWrites& late);
-  absl::Status AwaitConfirmation(LateWrites& late);
-  absl::Status AwaitNoWriters(LateWrites& late);
-  // Waits a moment after clients may move, and checks that the sources have taken no write.
-  absl::Status Watch(LateWrites& late);
 
   void StartApplying();
   // Waits until the target has all that the sources have now, and returns their states.
   absl::StatusOr<std::vector<SourceState>> CatchUp();
   absl::Status AwaitShortLag();
   absl::Status AwaitQuiet();
-  // Takes the words that have come. Returns the last of them that is `wanted`.
-  Word Heard(std::initializer_list<Word> wanted);
 
   const Parts parts_;
   Runtime& runtime_;
   std::vector<Peer> sources_;
+  const Primaries primaries_ = PrimariesIn(parts_.links);
   Verifier verifier_;
   Pause pause_;
   SteadyTime paused_;
-  SteadyTime next_replica_check_;
-  uint64_t doubts_ = 0;  // of the ledger, when the last full comparison began
-  bool switches_at_once_ = parts_.options.switches;
-  // The user can try again: there is a terminal, or the user has typed prepare.
-  bool is_attended_ = parts_.options.at_terminal;
+  uint64_t doubts_ = 0;     // of the ledger, when the last full comparison began
   bool can_follow_ = true;  // the applier has missed nothing
   Ending ending_ = Ending::kStopped;
   std::unique_ptr<Worker> holding_;

@@ -33,7 +33,7 @@ absl::Status Transaction::ReadMarks(Marks& marks) {
 absl::Status Transaction::SendCommit(std::span<const Write* const> writes, const Marks& marks) {
   constexpr size_t kMaxCopiedBytes = 64 << 10;
   std::string request = Encode({"MULTI"});
-  uint8_t selected = 0;
+  uint8_t selected = peer_.database();
   const auto select = [&](uint8_t database) {
     if (std::exchange(selected, database) == database) return;
     request += Encode({"SELECT", std::to_string(database)});
@@ -49,7 +49,7 @@ absl::Status Transaction::SendCommit(std::span<const Write* const> writes, const
       KDB_RETURN_IF_ERROR(peer_.Send(write->request));
     }
   }
-  select(0);
+  select(peer_.database());
   for (size_t lane = 0; lane < kLanes; ++lane) {
     if (!lanes_[lane]) continue;
     const std::optional<Mark>& mark = marks[lane];

@@ -20,7 +20,7 @@ using Marks = std::array<std::optional<Mark>, kLanes>;
 // transactions on several connections overlap. Not thread-safe.
 class Transaction {
  public:
-  // `peer` has database 0 selected, before and after.
+  // The marks are in the peer's own database, which is selected before and after.
   Transaction(Peer& peer, Lanes lanes) : peer_(peer), lanes_(lanes) {}
 
   const Lanes& lanes() const { return lanes_; }

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <utility>
@@ -57,7 +58,9 @@ absl::Status Verifier::CompareRunning(absl::FunctionRef<absl::Status()> catch_up
   size_t open_bytes = 0, open_keys = 0;
   compare::Options comparison;
   comparison.wait = kSettleTime;
+  Clock::Duration waited{};
   comparison.sleep = [&](Millis time) {
+    waited += time;
     absl::Status status = runtime_.Sleep(time);
     if (status.ok()) status = catch_up();
     if (!status.ok()) runtime_.Stop(status);
@@ -77,8 +80,12 @@ absl::Status Verifier::CompareRunning(absl::FunctionRef<absl::Status()> catch_up
     }
     return true;
   };
+  const SteadyTime start = runtime_.clock().Now();
   KDB_ASSIGN_OR_RETURN(const compare::Summary summary, Run(std::move(comparison)));
   KDB_RETURN_IF_ERROR(runtime_.Sleep(Millis(0)));
+  const uint64_t keys = summary.keys + 1;
+  const uint64_t again = open_keys + kSampledKeys * summary.databases.size() * links_.size();
+  estimate_ = (runtime_.clock().Now() - start - waited) / keys * std::min(again, keys);
   // The libraries are compared again in any case.
   const bool is_final = summary.findings.contains(compare::Kind::kUnchecked) ||
                         summary.findings.contains(compare::Kind::kExtra);

@@ -27,6 +27,8 @@ class Verifier {
   // stands still.
   absl::Status CompareStopped(const InexactKeys& inexact);
 
+  // Returns how long CompareStopped may take, by the speed of CompareRunning.
+  Clock::Duration EstimateStopped() const { return estimate_; }
   bool found_differences() const { return found_differences_; }
 
  private:
@@ -44,6 +46,7 @@ class Verifier {
   compare::KeysByDatabase busy_;    // open too, but with no reason to suspect them
   std::set<std::string> findings_;  // the first lines of the last comparison
   bool found_differences_ = false;
+  Clock::Duration estimate_{};
 };
 
 }  // namespace kdb::migrate::follow

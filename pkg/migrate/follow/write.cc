@@ -109,7 +109,7 @@ absl::StatusOr<Write> WriteOf(Args args, int64_t database, int64_t offset) {
   redis::ForEachKey(*row, args, positions, write.database, [&](std::string_view key, uint8_t in) {
     write.lanes.set(LaneOf(key, in));
     write.databases.set(in);
-    is_reserved |= in == 0 && key.starts_with(compare::kOffsetKeyPrefix);
+    is_reserved |= key.starts_with(compare::kOffsetKeyPrefix);
   });
   if (is_reserved) return refuse("the import needs that key for itself; delete it at the source");
   if (write.lanes.none() || row->is(redis::kDerivesKeys)) write.lanes.set();

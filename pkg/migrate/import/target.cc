@@ -110,11 +110,18 @@ absl::StatusOr<TargetLimits> ProbeLimits(Pipeline& target, const Survey& survey)
 }
 
 // A user who may not ask cannot have run a live import either.
-absl::Status RequireNoLiveImport(Pipeline& target, std::string_view mark_key) {
-  KDB_ASSIGN_OR_RETURN(const resp::Reply mark, target.Call({"EXISTS", mark_key}));
-  if (mark.type == resp::Reply::Type::kInteger && mark.integer > 0) {
+absl::Status RequireNoLiveImport(Pipeline& target, const DatabaseChoice& databases,
+                                 std::string_view mark_key) {
+  for (uint64_t database = kDatabases; database-- > 0;) {
+    KDB_ASSIGN_OR_RETURN(const resp::Reply selected,
+                         target.Call({"SELECT", std::to_string(database)}));
+    if (selected.type == resp::Reply::Type::kError || !databases.IsTarget(database)) continue;
+    KDB_ASSIGN_OR_RETURN(const resp::Reply mark, target.Call({"EXISTS", mark_key}));
+    if (mark.type != resp::Reply::Type::kInteger || mark.integer == 0) continue;
     return absl::FailedPreconditionError(
-        "the target has an unfinished live import; resume it, or run kdb-backup import --abandon");
+        fmt::format("database {} of the target has an unfinished live import; resume it, or run "
+                    "kdb-backup import --abandon",
+                    database));
   }
   KDB_ASSIGN_OR_RETURN(const resp::Reply hold, target.Call({"CONFIG", "GET", "expiry-hold"}));
   const int64_t left =

@@ -19,8 +19,10 @@ absl::StatusOr<TargetLimits> GreetTarget(Pipeline& target, std::string_view pass
 absl::StatusOr<TargetLimits> ProbeLimits(Pipeline& target, const Survey& survey);
 
 inline constexpr int64_t kLiveImportHoldSeconds = 86400;
-// Returns FAILED_PRECONDITION if a live import has left this key, or its expiry pause.
-absl::Status RequireNoLiveImport(Pipeline& target, std::string_view mark_key);
+// Returns FAILED_PRECONDITION if a live import has left its expiry pause, or this key in a database
+// that the import may write to. It leaves database 0 selected.
+absl::Status RequireNoLiveImport(Pipeline& target, const DatabaseChoice& databases,
+                                 std::string_view mark_key);
 
 // Returns FAILED_PRECONDITION if a database that the import may write to has a key. It leaves
 // database 0 selected.

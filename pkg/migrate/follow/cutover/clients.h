@@ -1,11 +1,11 @@
-// Finds the clients of a source that endanger a cutover, by CLIENT LIST.
+// Finds the clients that endanger an import, by CLIENT LIST.
 #pragma once
 
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "pkg/migrate/follow/link.h"
+#include "pkg/migrate/follow/primary.h"
 
 namespace kdb::migrate::follow {
 
@@ -20,8 +20,10 @@ struct SourceClients {
   void Add(std::string_view list);
 };
 
-// `sources` has a connection for each link.
-SourceClients ListClients(const Links& links, std::vector<Peer>& sources);
+SourceClients ListClients(const Primaries& primaries);
+// Returns the other clients of the peer's database whose last command may have written. The error
+// is UNAVAILABLE if a proxy has not answered, and FAILED_PRECONDITION if the list is refused.
+absl::StatusOr<std::vector<std::string>> ListOtherWriters(Peer& target);
 // Names the first clients, and counts the others.
 std::string NameClients(const std::vector<std::string>& clients);
 

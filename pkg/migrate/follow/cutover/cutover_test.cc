@@ -84,6 +84,48 @@ TEST_F(CutoverTest, AWriterThatStaysLeavesTheSourcePaused) {
   EXPECT_GT(source_.pauses, 0);
 }
 
+TEST_F(CutoverTest, AShutdownDuringThePauseEndsTheImport) {
+  TypeAt("caught up", "switch");
+  At("clients may move", [&] { runtime_->After(500, [&] { source_.is_down = true; }); });
+  ExpectEnding(Ending::kSwitched, "");
+  EXPECT_THAT(said_, HasSubstr("shut down during its pause"));
+}
+
+TEST_F(CutoverTest, ASourceThatOnlyStopsAnsweringMayHaveTakenWrites) {
+  TypeAt("caught up", "switch");
+  At("clients may move", [&] { source_.scripted["INFO"] = "-LOADING\r\n"; });
+  ExpectEnding(Ending::kUnconfirmed, "LOADING");
+}
+
+TEST_F(CutoverTest, TheReportRepeatsOnlyTheWorkersThatWereNotStopped) {
+  source_.clients = kWorker;
+  TypeAt("caught up", "prepare");
+  At("prepared", [&] {
+    source_.clients = "id=5 addr=10.0.0.8:502 cmd=bzpopmin\n";
+    runtime_->word = "switch";
+  });
+  ExpectSwitch();
+  EXPECT_THAT(warning_, HasSubstr("10.0.0.8:502"));
+  EXPECT_THAT(warning_, Not(HasSubstr("10.0.0.7")));
+}
+
+TEST_F(CutoverTest, NamesTheSettingsThatDoNotMoveAndTheStopOfWrites) {
+  source_.info = "maxmemory:100\nmaxmemory_policy:allkeys-lru\nrepl_backlog_size:1048576\n";
+  source_.events = "xE";
+  TypeAt("caught up", "switch");
+  ExpectSwitch();
+  EXPECT_THAT(warning_, HasSubstr("maxmemory and its policy \"allkeys-lru\""));
+  EXPECT_THAT(warning_, HasSubstr("notify-keyspace-events \"xE\""));
+  EXPECT_THAT(said_, HasSubstr("repl-backlog-size"));
+  EXPECT_LT(said_.find("writes will stop for about 1 s"), said_.find("paused"));
+}
+
+TEST_F(CutoverTest, ASentinelIsNoSource) {
+  source_.scripted["DBSIZE"] = "-ERR unknown command\r\n";
+  source_.info = "redis_mode:sentinel\n";
+  ExpectEnding(Ending::kStopped, "is a Sentinel; pass its primary");
+}
+
 TEST_F(CutoverTest, FlushesAreFollowed) {
   At("caught up", [&] {
     for (const char* line : {"SELECT 1", "SET a 1", "FLUSHDB", "SET b 1", "FLUSHALL", "SET c 1",

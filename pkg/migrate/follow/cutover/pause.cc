@@ -1,4 +1,4 @@
-#include "pkg/migrate/follow/pause.h"
+#include "pkg/migrate/follow/cutover/pause.h"
 
 #include <fmt/format.h>
 
@@ -16,14 +16,14 @@ constexpr Millis kLastPauseTime = std::chrono::hours(1);
 
 }  // namespace
 
-Pause::Pause(Runtime& runtime, const Links& links, Millis limit)
-    : runtime_(runtime), links_(links), limit_(limit) {
-  for (const Link& link : links) sources_.push_back(link.NewPeer());
+Pause::Pause(Runtime& runtime, const Primaries& primaries, Millis limit)
+    : runtime_(runtime), primaries_(primaries), limit_(limit) {
+  for (const Primary* primary : primaries) sources_.push_back(primary->NewPeer());
 }
 
 absl::Status Pause::Extend(size_t source, Millis time) {
   return Retry(runtime_, [&] {
-    sources_[source].MoveTo(links_[source].address());
+    sources_[source].MoveTo(primaries_[source]->address());
     return sources_[source]
         .Call({"CLIENT", "PAUSE", std::to_string(time.count()), "WRITE"})
         .status();
@@ -33,9 +33,9 @@ absl::Status Pause::Extend(size_t source, Millis time) {
 // Sentinel can take the pause for a failure. A paused replica takes no write even if it is
 // promoted. CheckReplicas reports a replica that does not answer.
 void Pause::PauseReplicas(Millis time) {
-  for (const Link& link : links_) {
-    for (const std::string& address : link.replicas()) {
-      Peer& replica = replicas_.try_emplace(address, link.NewPeer(address)).first->second;
+  for (const Primary* primary : primaries_) {
+    for (const std::string& address : primary->replicas()) {
+      Peer& replica = replicas_.try_emplace(address, primary->NewPeer(address)).first->second;
       if (!replica.Call({"CLIENT", "PAUSE", std::to_string(time.count()), "WRITE"}).ok()) {
         replicas_.erase(address);
       }

@@ -1,5 +1,5 @@
-// The pause of the sources' writes. Nothing relies on it: the stream shows a write that got
-// through.
+// The pause of the sources' writes. Nothing relies on it: the stream, the sources' counts of calls
+// or a comparison show a write that got through.
 #pragma once
 
 #include <atomic>
@@ -8,14 +8,14 @@
 #include <string>
 #include <vector>
 
-#include "pkg/migrate/follow/link.h"
+#include "pkg/migrate/follow/primary.h"
 
 namespace kdb::migrate::follow {
 
 // Without End, the pause runs out by itself after this object is gone. Not thread-safe.
 class Pause {
  public:
-  Pause(Runtime& runtime, const Links& links, Millis limit);
+  Pause(Runtime& runtime, const Primaries& primaries, Millis limit);
 
   // Pauses all sources, and keeps renewing that. If one refuses, it warns and returns false.
   // A pause that reaches `limit` stops the runtime. Any stop ends the pause within a second, even
@@ -36,7 +36,7 @@ class Pause {
   absl::StatusOr<Millis> Renew(size_t source, SteadyTime deadline);
 
   Runtime& runtime_;
-  const Links& links_;
+  const Primaries primaries_;
   const Millis limit_;
   std::atomic<bool> is_kept_ = false;
   std::atomic<bool> reached_limit_ = false;

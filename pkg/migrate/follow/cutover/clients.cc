@@ -1,0 +1,106 @@
+#include "pkg/migrate/follow/cutover/clients.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <span>
+
+#include "pkg/base/text.h"
+#include "pkg/migrate/follow/options.h"
+#include "pkg/migrate/quote_key.h"
+#include "pkg/redis/command.h"
+#include "pkg/redis/runs_script.h"
+
+namespace kdb::migrate::follow {
+namespace {
+
+constexpr size_t kMaxNamedClients = 10;
+
+// `start` has the space before the field's name, and the equals sign.
+std::string_view FieldOfClient(std::string_view line, std::string_view start) {
+  const size_t at = line.find(start);
+  if (at == line.npos) return {};
+  line.remove_prefix(at + start.size());
+  return line.substr(0, line.find(' '));
+}
+
+std::string DescribeClient(std::string_view line) {
+  return QuoteKey(
+      fmt::format("{} {}", FieldOfClient(line, " addr="), FieldOfClient(line, " cmd=")));
+}
+
+absl::StatusOr<std::string> ClientListOf(Peer& server) {
+  constexpr size_t kMaxListBytes = 32 << 20;
+  KDB_ASSIGN_OR_RETURN(Answer list, server.Call({"CLIENT", "LIST", "TYPE", "normal"},
+                                                {.string_bytes = kMaxListBytes}));
+  if (list.shortened) return absl::FailedPreconditionError("the server has too many clients");
+  return std::move(list.text);
+}
+
+// A pause also holds up PUBLISH and PFCOUNT, which change no data.
+bool MayChangeData(const redis::Command* command) {
+  return command == nullptr || (command->flags & redis::kWrite) != 0 ||
+         redis::RunsScript(*command) || command->is(redis::kControlsTransaction);
+}
+
+}  // namespace
+
+void SourceClients::Add(std::string_view list) {
+  constexpr uint32_t kTakesJobs = redis::kBlocking | redis::kWrite;
+  for (const std::string_view line : LinesOf(list)) {
+    has_sentinel |= FieldOfClient(line, " name=").starts_with("sentinel-");
+    const redis::Command* command = redis::FindByFullName(FieldOfClient(line, " cmd="));
+    if (command != nullptr && (command->flags & kTakesJobs) == kTakesJobs) {
+      workers.push_back(DescribeClient(line));
+    }
+    const bool is_blocked = FieldOfClient(line, " flags=").find('b') != line.npos;
+    if (is_blocked && MayChangeData(command)) writers.push_back(DescribeClient(line));
+  }
+}
+
+SourceClients ListClients(const Primaries& primaries) {
+  SourceClients clients;
+  for (const Primary* primary : primaries) {
+    Peer source = primary->NewPeer();
+    const absl::StatusOr<std::string> list = ClientListOf(source);
+    if (list.ok()) {
+      clients.Add(*list);
+    } else {
+      clients.unknown = MessageOf(list.status());
+    }
+  }
+  return clients;
+}
+
+absl::StatusOr<std::vector<std::string>> ListOtherWriters(Peer& target) {
+  const auto count_silent = [&]() -> absl::StatusOr<std::string> {
+    KDB_ASSIGN_OR_RETURN(const Answer info, target.Call({"INFO", "stats"}));
+    return compare::InfoField(info, "unanswered_proxies");
+  };
+  KDB_ASSIGN_OR_RETURN(const std::string silent_before, count_silent());
+  KDB_ASSIGN_OR_RETURN(const std::string list, ClientListOf(target));
+  KDB_ASSIGN_OR_RETURN(const std::string silent, count_silent());
+  if (silent != silent_before) {
+    return absl::UnavailableError("a proxy of the target does not list its clients");
+  }
+  std::vector<std::string> writers;
+  for (const std::string_view line : LinesOf(list)) {
+    const redis::Command* command = redis::FindByFullName(FieldOfClient(line, " cmd="));
+    if (FieldOfClient(line, " db=") == std::to_string(target.database()) &&
+        FieldOfClient(line, " name=") != kClientName && command != nullptr &&
+        MayChangeData(command)) {
+      writers.push_back(DescribeClient(line));
+    }
+  }
+  return writers;
+}
+
+std::string NameClients(const std::vector<std::string>& clients) {
+  const size_t named = std::min(clients.size(), kMaxNamedClients);
+  return fmt::format(
+      "{}{}", fmt::join(std::span(clients).first(named), ", "),
+      named < clients.size() ? fmt::format(" and {} more", clients.size() - named) : "");
+}
+
+}  // namespace kdb::migrate::follow

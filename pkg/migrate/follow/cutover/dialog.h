@@ -1,0 +1,61 @@
+// The user's part in a cutover: the words prepare, switch and done, and what each one waits for.
+#pragma once
+
+#include <cstdint>
+#include <initializer_list>
+#include <set>
+#include <string>
+
+#include "absl/functional/function_ref.h"
+#include "pkg/migrate/follow/cutover/pause.h"
+#include "pkg/migrate/follow/options.h"
+
+namespace kdb::migrate::follow {
+
+inline constexpr std::string_view kSwitchedLine =
+    "switched: the target has every write of the source, which you can now shut down";
+
+// Returns the line that tells the user how long writes will stop.
+std::string ForecastOfStop(Clock::Duration time);
+
+// Not thread-safe.
+class Dialog {
+ public:
+  enum class Word : uint8_t { kNone, kPrepare, kSwitch, kDone };
+  // Runs ten times a second while the dialog waits. An error ends the wait.
+  using Check = absl::FunctionRef<absl::Status()>;
+
+  // All three outlive the dialog.
+  Dialog(Runtime& runtime, const Options& options, Meter& meter)
+      : runtime_(runtime), options_(options), meter_(meter) {}
+
+  // Says that the target has caught up. Returns kPrepare or kSwitch.
+  absl::StatusOr<Word> AwaitRequest(Check check);
+  // Names the workers, and returns when the user wants the writes to stop.
+  absl::Status AwaitWorkers(Word asked, const Primaries& primaries, Check check);
+  // Lets the clients move, and ends the pause after the word done. `check` fails after a late
+  // write.
+  absl::Status AwaitConfirmation(const Primaries& primaries, Pause& pause, SteadyTime stopped,
+                                 Check check);
+
+  // The user can try again: there is a terminal, or the user has typed prepare.
+  bool is_attended() const { return is_attended_; }
+  // Prints a warning that the report repeats.
+  void Warn(const std::string& text);
+  std::string warnings() const;
+
+ private:
+  absl::StatusOr<Word> AwaitWord(Check check);
+  // Takes the words that have come. Returns the last of them that is `wanted`.
+  Word Heard(std::initializer_list<Word> wanted);
+  absl::Status AwaitNoWriters(const Primaries& primaries, Pause& pause, Check watch);
+
+  Runtime& runtime_;
+  const Options& options_;
+  Meter& meter_;
+  bool switches_at_once_ = options_.switches;
+  bool is_attended_ = options_.at_terminal;
+  std::set<std::string> warnings_;
+};
+
+}  // namespace kdb::migrate::follow
