@@ -49,6 +49,12 @@ bool HasScript(const wire::Op& op) {
   });
 }
 
+bool HasAnyOf(const RefusedSlots* refused, const auto& slots) {
+  return refused != nullptr && std::ranges::any_of(slots, [refused](uint16_t slot) {
+           return slot < shard::kSlots && (*refused)[slot];
+         });
+}
+
 // Commands without keys would starve beside rounds. Only flushes and the KV API's scan wait, and a
 // change of the hold on expiry, which a parcel has already taken to the home.
 bool IgnoresLoans(const wire::Op& op, uint32_t level) {
@@ -114,13 +120,17 @@ absl::Status OpRunner::Run(const wire::Op& op, size_t room, wire::BatchReplyBuil
   if (result_.code != wire::ResultCode::kFrozen) result_.lent.reset();
   if (scope_.ledger != nullptr) KeepClaims(op);
   if (!may_borrow_) result_.lent.reset();
+  const auto only_follows = [&] {
+    return FollowsRefusal(op) || HasAnyOf(scope_.refused, op.slots);
+  };
+  // A script or a SORT may use any key, so no later op may pass it. If it only follows a refused
+  // op, the chains of its client keep the order, and a throttled database delays no other.
+  const bool holds = wire::HoldsSession(result_.code) ||
+                     (result_.code == wire::ResultCode::kFrozen && scope_.refused != nullptr &&
+                      HasScript(op) && !(may_throttle_ && only_follows()));
   // Later ops of the session are on their way already, and must not overtake this one.
   if (wire::BlocksSlots(result_.code)) SetRefused(op, true);
-  // A script or a SORT may use any key, so no later op may pass it.
-  if (wire::HoldsSession(result_.code) ||
-      (result_.code == wire::ResultCode::kFrozen && scope_.refused != nullptr && HasScript(op))) {
-    HoldSession();
-  }
+  if (holds) HoldSession();
   if (result_.code == wire::ResultCode::kReply && env_.may_defer &&
       env_.usage.published_bytes > published_before) {
     result_.code = wire::ResultCode::kPublished;
@@ -164,9 +174,7 @@ void OpRunner::HoldSession() {
 }
 
 bool OpRunner::FollowsRefusal(const wire::Op& op) const {
-  return scope_.refused != nullptr && std::ranges::any_of(op.follows, [this](uint16_t slot) {
-           return slot < shard::kSlots && (*scope_.refused)[slot];
-         });
+  return HasAnyOf(scope_.refused, op.follows);
 }
 
 absl::Status OpRunner::Judge(const wire::Op& op, size_t room) {

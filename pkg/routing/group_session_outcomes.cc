@@ -130,7 +130,8 @@ void GroupSession::OnExecuted(uint64_t seq, const std::vector<wire::Result>& res
     NoteSlots(op.slots, result.code);
     const bool deferred = wire::HoldsSession(result.code);
     deferring_ |= deferred;
-    if (deferred || (frozen && op.has_script())) {
+    const bool only_follows = blocked && apply_level_ >= kThrottleLevel;
+    if (deferred || (frozen && op.has_script() && !only_follows)) {
       refused_.set();
       held = true;
     }

@@ -70,6 +70,27 @@ TEST_F(RouterOrder, AThrottledScriptHoldsUpOnlyItsSlotAndItsClient) {
   EXPECT_TRUE(wire::DecodeBatch(link.writes[2])->ops.at(0).resume);
 }
 
+TEST_F(RouterOrder, AScriptThatFollowsAThrottledOneHoldsUpNoOtherClient) {
+  ScriptedLink& link = Ready();
+  link.handler.OnApplyLevel(kThrottleLevel);
+  Send("eval return 1 a");
+  Send("eval return 1 a");
+  Send("set b 1");
+  Settle();
+  EXPECT_THAT(wire::DecodeBatch(link.writes.at(0))->ops.at(2).follows,
+              ElementsAre(shard::SlotOf("a")));
+  const wire::Result frozen = CodeResult(wire::ResultCode::kFrozen);
+  link.Executed(0, {CodeResult(wire::ResultCode::kThrottled), frozen, frozen});
+  ClientHandle other;
+  Send("set c 1", other);
+  Settle();
+  EXPECT_THAT(Commands(link.writes.at(1)), ElementsAre("set c"));
+  EXPECT_FALSE(wire::DecodeBatch(link.writes[1])->ops.at(0).resume);
+  link.Executed(1);
+  RunFor(20 * kMs);
+  EXPECT_THAT(Commands(link.writes.at(2)), ElementsAre("eval return", "eval return", "set b"));
+}
+
 TEST_F(RouterOrder, AReadOnlyScriptWaitsForItsClientsWrite) {
   ScriptedLink& link = Ready();
   Send("set a 1");

@@ -91,10 +91,13 @@ TEST_F(DrainingTest, BeyondThatAnOpMustLowerTheNumberOfKeys) {
   EXPECT_EQ(Outcome({"DEL old job", "XADD events * cleaned 2"}), "done");
 }
 
-TEST_F(DrainingTest, AThrottledScriptHoldsUpNoOtherDatabase) {
+TEST_F(DrainingTest, ThrottledScriptsHoldUpNoOtherDatabase) {
   LogLimit(a_, {.database = 2, .max_bytes = 1000, .evicts = true});
   wire::Op filling = ArgumentsOp({"EVAL", "redis.call('setrange', 'k', 2000, 'v')", "0"}, 2);
   filling.slots = {shard::SlotOfDatabase(2)};
+  wire::Op follower = ArgumentsOp({"EVAL", "redis.call('set', 'k', 'v')", "0"}, 3);
+  follower.slots = {shard::SlotOfDatabase(3)};
+  follower.follows = {shard::SlotOfDatabase(2)};
   ++a_.seq;
   a_.log.Batch({.session = a_.session,
                 .seq = a_.seq,
@@ -102,11 +105,13 @@ TEST_F(DrainingTest, AThrottledScriptHoldsUpNoOtherDatabase) {
                 .may_step = true,
                 .may_borrow = true,
                 .may_throttle = true},
-               {filling, filling, CommandOp("LPOP wait", 1)});
+               {filling, filling, filling, follower, CommandOp("LPOP wait", 1)});
   const std::string bytes = a_.Apply();
   const wire::BatchReply reply = wire::DecodeBatchReply(bytes).value();
   EXPECT_EQ(reply.results.at(1).code, wire::ResultCode::kThrottled);
-  EXPECT_EQ(reply.results.at(2).reply, "$1\r\n1\r\n");
+  EXPECT_EQ(reply.results.at(2).code, wire::ResultCode::kFrozen);
+  EXPECT_EQ(reply.results.at(3).code, wire::ResultCode::kFrozen);
+  EXPECT_EQ(reply.results.at(4).reply, "$1\r\n1\r\n");
 }
 
 }  // namespace

@@ -29,6 +29,16 @@ void LogGenerator::AddDatabaseLimit() {
                database),
           OpOf({"kdb.limit"}, database)},
          1 << 20);
+    if (has_policies && random_.OneIn(3)) {
+      // The first script uses up the allowance, so the third follows a throttled one.
+      const wire::Op script =
+          OpOf({"eval", "redis.call('setrange', KEYS[1], 4000, 'v')", "1", "wide"}, database);
+      std::vector<wire::Op> ops = {script, script, script, OpOf({"incr", "neighbor"}, 3)};
+      OwnSlotsOf(ops);
+      ops.front().resume = ops.back().resume = true;
+      Session& session = sessions_[random_.Uniform(sessions_.size())];
+      SendAs({session.id, ++session.seq, 0, true, true, true}, ops, 1 << 20);
+    }
     AddMeasurement(database);
   }
   if (database != 0 && random_.OneIn(4)) AddMove(database);
