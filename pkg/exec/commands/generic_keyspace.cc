@@ -81,14 +81,17 @@ absl::StatusOr<DatabaseLimit> LimitAfterFlush(const Environment& env, uint8_t da
                        .eviction = record.limit.eviction};
 }
 
+// The limit's record is in slot 0, and must stay even while the limit is not in force.
+absl::Status FlushDatabase0ButItsLimit(Environment& env) {
+  if (env.level < kEvictionLevel || !env.owned[0]) return FlushDatabase0(env);
+  KDB_ASSIGN_OR_RETURN(const DatabaseLimit limit, LimitAfterFlush(env, 0));
+  KDB_RETURN_IF_ERROR(FlushDatabase0(env));
+  if (limit.max_bytes != 0) WriteDatabase(env, 0, {.flushed = RevOfFlush(env), .limit = limit});
+  return absl::OkStatus();
+}
+
 absl::Status FlushDatabase(Environment& env, uint8_t database) {
-  if (database == 0 && !env.limited[0]) return FlushDatabase0(env);
-  if (database == 0) {
-    KDB_ASSIGN_OR_RETURN(const DatabaseLimit limit, LimitAfterFlush(env, 0));
-    KDB_RETURN_IF_ERROR(FlushDatabase0(env));
-    WriteDatabase(env, 0, {.flushed = RevOfFlush(env), .limit = limit});
-    return absl::OkStatus();
-  }
+  if (database == 0) return FlushDatabase0ButItsLimit(env);
   KDB_ASSIGN_OR_RETURN(const auto filled, FilledPartitions(env, database));
   for (const auto& [partition, keys, expires] : filled) {
     Uncount(env, partition.slot, keys, expires);

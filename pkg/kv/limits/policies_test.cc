@@ -139,5 +139,14 @@ TEST_F(MoveTest, TheLimitOfDatabase0NeedsAllSlots) {
   EXPECT_EQ(LogMeasurement(a_, MeasurementOf(a_, 0)).code, LimitResult::Code::kNotServed);
 }
 
+TEST_F(MoveTest, AFlushKeepsALimitOfDatabase0ThatIsNotInForce) {
+  LogLimit(a_, {.database = 0, .max_bytes = 1000});
+  move_.RunAll();
+  // The flush deletes only the ranges of slots that have keys.
+  for (int i = 0; i < 200; ++i) a_.Run(fmt::format("SET k{} v", i));
+  EXPECT_EQ(a_.Run("FLUSHDB"), "+OK\r\n");
+  EXPECT_EQ(RecordOfDatabase(a_, 0).limit.max_bytes, 1000U);
+}
+
 }  // namespace
 }  // namespace kdb::kv

@@ -41,6 +41,7 @@ void LogGenerator::AddDatabaseLimit() {
     }
     AddMeasurement(database);
   }
+  if (has_policies && random_.OneIn(4)) Send({OpOf({"flushdb"}, database)}, 1 << 20);
   if (database != 0 && random_.OneIn(4)) AddMove(database);
   if (database == 0 || !random_.OneIn(4))
     Add(kv::EntryKind::kSetLimit, kv::EncodeLimitChange({database}));
