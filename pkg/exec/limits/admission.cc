@@ -103,10 +103,13 @@ std::string FullDatabaseText(const Environment& env, uint8_t database, const Dat
                 ? ", and evicts only keys with an expiry"
                 : ", and eviction has not caught up yet";
   }
+  // Only a standalone limits database 0.
+  const std::string_view means =
+      database == 0 ? "--maxmemory or --database-limit" : "kdbctl database set or spec.databases";
   return fmt::format(
       "OOM database {} is full (limit {}){}; nothing was written. Delete keys, or raise the limit "
-      "with kdbctl database set or spec.databases",
-      database, SizeText(limit.max_bytes), cause);
+      "with {}",
+      database, SizeText(limit.max_bytes), cause, means);
 }
 
 std::string_view PolicyText(const DatabaseLimit& limit) {

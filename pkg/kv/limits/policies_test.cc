@@ -134,6 +134,7 @@ TEST_F(MoveTest, TheLimitOfDatabase0NeedsAllSlots) {
   a_.Run("SETRANGE s 9000 x");
   LogLimit(a_, {.database = 0, .max_bytes = 1000, .used_bytes = 9000});
   EXPECT_THAT(a_.Run("SET s v"), HasSubstr("OOM database 0"));
+  EXPECT_THAT(a_.Run("SET s v"), HasSubstr("with --maxmemory or --database-limit"));
   move_.RunAll();
   EXPECT_EQ(a_.Run("SET s v"), "+OK\r\n");
   EXPECT_EQ(LogMeasurement(a_, MeasurementOf(a_, 0)).code, LimitResult::Code::kNotServed);
