@@ -170,7 +170,8 @@ absl::StatusOr<limitspb::Database> Formation::Describe(uint32_t database) {
   return limits_.Get(meta.catalog(), database, kSetLimitCall, /*estimate=*/true);
 }
 
-absl::Status CheckNoUnwantedCache(const limitspb::Change& change, const absl::Status& failure,
+absl::Status CheckNoUnwantedCache(LimitSource source, const limitspb::Change& change,
+                                  const absl::Status& failure,
                                   const absl::StatusOr<std::vector<limitspb::Database>>& stored) {
   if (change.evicts() && change.eviction() == limitspb::ANY) return absl::OkStatus();
   const auto evicts = [&](const limitspb::Database& database) {
@@ -179,10 +180,13 @@ absl::Status CheckNoUnwantedCache(const limitspb::Change& change, const absl::St
   };
   if (stored.ok() ? std::ranges::none_of(*stored, evicts) : change.evicts())
     return absl::OkStatus();
+  const bool is_own = source == LimitSource::kDatabaseLimit;
   return absl::FailedPreconditionError(fmt::format(
-      "--database-limit: database {} {} a cache, because the change failed ({}). Remove the cause, "
-      "or start without this option to keep the stored limit",
-      change.number(), stored.ok() ? "is still" : "may still be", std::string(failure.message())));
+      "{}: database {} {} a cache, because the change failed ({}). Remove the cause, or start {} "
+      "to keep the stored limit",
+      is_own ? "--database-limit" : "--maxmemory and --maxmemory-policy", change.number(),
+      stored.ok() ? "is still" : "may still be", std::string(failure.message()),
+      is_own ? "without this option" : "with their previous values"));
 }
 
 }  // namespace kdb::ctl

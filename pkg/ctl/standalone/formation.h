@@ -58,9 +58,13 @@ class Formation {
   bool finalized_ = true;
 };
 
+enum class LimitSource : uint8_t { kDatabaseLimit, kMaxMemory };
+
 // Returns whether a standalone may serve although `change` failed with `failure`. It may not if the
-// database could evict against the user's wish. `stored` is the result of Formation::Limits.
-absl::Status CheckNoUnwantedCache(const limitspb::Change& change, const absl::Status& failure,
+// database could evict against the user's wish. `stored` is the result of Formation::Limits, and
+// `source` says which option asked for the change.
+absl::Status CheckNoUnwantedCache(LimitSource source, const limitspb::Change& change,
+                                  const absl::Status& failure,
                                   const absl::StatusOr<std::vector<limitspb::Database>>& stored);
 
 }  // namespace kdb::ctl

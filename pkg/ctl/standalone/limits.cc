@@ -14,12 +14,13 @@ namespace {
 
 // Returns nullopt if the limit stays as it was, and the start may go on.
 absl::StatusOr<std::optional<limitspb::Database>> ApplyChange(Formation& formation,
+                                                              LimitSource source,
                                                               const limitspb::Change& change,
                                                               const obs::Logger& logger) {
   const absl::StatusOr<limitspb::SetReply> reply = formation.SetLimit(change);
   if (absl::IsCancelled(reply.status())) return reply.status();
   if (!reply.ok()) {
-    KDB_RETURN_IF_ERROR(CheckNoUnwantedCache(change, reply.status(), formation.Limits()));
+    KDB_RETURN_IF_ERROR(CheckNoUnwantedCache(source, change, reply.status(), formation.Limits()));
     logger->warn("the limit of database {} stays as it was until the next start ({})",
                  change.number(), std::string(reply.status().message()));
     return std::nullopt;
@@ -56,7 +57,8 @@ absl::Status ApplyMemoryLimit(Formation& formation, const StandaloneOptions& opt
   }
   bool complete = true;
   for (const limitspb::Change& change : ChangesForMemoryLimit(options, *last, *stored)) {
-    KDB_ASSIGN_OR_RETURN(const auto changed, ApplyChange(formation, change, logger));
+    KDB_ASSIGN_OR_RETURN(const auto changed,
+                         ApplyChange(formation, LimitSource::kMaxMemory, change, logger));
     complete &= changed.has_value();
   }
   if (!complete) return absl::OkStatus();
@@ -72,7 +74,8 @@ absl::Status ApplyMemoryLimit(Formation& formation, const StandaloneOptions& opt
 absl::Status ApplyLimits(Formation& formation, const StandaloneOptions& options, StandaloneDir& dir,
                          const obs::Logger& logger) {
   for (const auto& [_, change] : options.limits) {
-    KDB_ASSIGN_OR_RETURN(const auto changed, ApplyChange(formation, change, logger));
+    KDB_ASSIGN_OR_RETURN(const auto changed,
+                         ApplyChange(formation, LimitSource::kDatabaseLimit, change, logger));
     if (changed) logger->info("{}", DescribeLimit(*changed));
   }
   return ApplyMemoryLimit(formation, options, dir, logger);
