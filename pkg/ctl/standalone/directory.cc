@@ -41,6 +41,32 @@ std::pair<int, int> SeriesOf(const std::string& release) {
   return valid ? series : std::pair(0, 0);
 }
 
+std::optional<MemoryLimit> ReadMemoryLimit(nlohmann::json& json) {
+  if (!json.is_object() || !json["maxmemory"].is_number_unsigned()) return std::nullopt;
+  return MemoryLimit{json["maxmemory"].get<uint64_t>(), json["maxmemory_volatile"] == true};
+}
+
+std::optional<MemoryLimitRecord> ReadMemoryLimitRecord(nlohmann::json& json) {
+  const std::optional<MemoryLimit> limit = ReadMemoryLimit(json);
+  if (!limit) return std::nullopt;
+  MemoryLimitRecord record{*limit};
+  for (nlohmann::json& each : json["maxmemory_earlier"]) {
+    if (const auto earlier = ReadMemoryLimit(each)) record.earlier.push_back(*earlier);
+  }
+  return record;
+}
+
+nlohmann::json JsonOf(const MemoryLimit& limit) {
+  return {{"maxmemory", limit.bytes}, {"maxmemory_volatile", limit.only_expiring}};
+}
+
+nlohmann::json JsonOf(const MemoryLimitRecord& record) {
+  nlohmann::json json = JsonOf(record.limit);
+  for (const MemoryLimit& limit : record.earlier)
+    json["maxmemory_earlier"].push_back(JsonOf(limit));
+  return json;
+}
+
 // None: the directory has no such file.
 absl::StatusOr<std::optional<StandaloneState>> ReadStandaloneState(FileSystem& fs,
                                                                    const std::string& dir) {
@@ -58,15 +84,11 @@ absl::StatusOr<std::optional<StandaloneState>> ReadStandaloneState(FileSystem& f
                     fmt::format("is damaged: replace its content with {}", kNewStandaloneJson));
   }
   if (json["internal_port"].get<uint64_t>() > kHighestStoredPort) json["internal_port"] = 0;
-  std::optional<MemoryLimit> memory_limit;
-  if (json["maxmemory"].is_number_unsigned()) {
-    memory_limit = {json["maxmemory"].get<uint64_t>(), json["maxmemory_volatile"] == true};
-  }
   return StandaloneState{.release = json["release"].get<std::string>(),
                          .formed = json["formed"].get<bool>(),
                          .importing = json["importing"] == true,
                          .internal_port = json["internal_port"].get<uint16_t>(),
-                         .memory_limit = memory_limit};
+                         .memory_limit = ReadMemoryLimitRecord(json)};
 }
 
 absl::Status CheckHasNoOtherData(FileSystem& fs, const std::string& dir) {
@@ -231,7 +253,7 @@ absl::Status StandaloneDir::Begin(uint16_t internal_port) {
   KDB_ASSIGN_OR_RETURN(const bool may_have_keys, fs_->Exists(dir_ + "/kv/birth"));
   KDB_RETURN_IF_ERROR(may_have_keys ? SetAside() : RemoveServerDirs());
   state_.importing = !dump_.empty();
-  state_.memory_limit = MemoryLimit();
+  state_.memory_limit = MemoryLimitRecord();
   return Save();
 }
 
@@ -281,8 +303,8 @@ absl::Status StandaloneDir::MarkFormed(bool finalized) {
   return Save();
 }
 
-absl::Status StandaloneDir::RecordMemoryLimit(const MemoryLimit& limit) {
-  state_.memory_limit = limit;
+absl::Status StandaloneDir::RecordMemoryLimit(const MemoryLimitRecord& record) {
+  state_.memory_limit = record;
   return Save();
 }
 
@@ -293,10 +315,7 @@ absl::Status StandaloneDir::Save() {
                       {"formed", state_.formed},     {"internal_port", state_.internal_port},
                       {"meta", ports.meta()},        {"kv_api", ports.kv_api()}};
   if (state_.importing) json["importing"] = true;
-  if (state_.memory_limit) {
-    json["maxmemory"] = state_.memory_limit->bytes;
-    json["maxmemory_volatile"] = state_.memory_limit->only_expiring;
-  }
+  if (state_.memory_limit) json.update(JsonOf(*state_.memory_limit));
   const std::string path = dir_ + kStandaloneJson, text = json.dump(2) + "\n";
   // A restart then needs no room here, which matters on a full disk.
   if (const auto old = ReadFile(*fs_, path); old.ok() && *old == text) return absl::OkStatus();

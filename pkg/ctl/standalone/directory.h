@@ -35,9 +35,9 @@ struct StandaloneState {
   bool formed = false;
   bool importing = false;
   uint16_t internal_port = 0;  // the base of InternalPorts; 0: it never ran
-  // The limit that maxmemory has last given to the databases. It is nullopt in a directory from
-  // before release 0.9.0, whose keys must not become evictable by an upgrade.
-  std::optional<MemoryLimit> memory_limit = std::nullopt;
+  // It is nullopt in a directory from before release 0.9.0, whose keys must not become evictable by
+  // an upgrade.
+  std::optional<MemoryLimitRecord> memory_limit = std::nullopt;
 };
 
 // Not thread-safe.
@@ -64,8 +64,8 @@ class StandaloneDir {
   absl::Status AbandonImport();
   // Call it before the proxy starts for clients, and again when an upgrade is finalized.
   absl::Status MarkFormed(bool finalized = true);
-  // Call it once all databases have the limit.
-  absl::Status RecordMemoryLimit(const MemoryLimit& limit);
+  // The record is durable on return.
+  absl::Status RecordMemoryLimit(const MemoryLimitRecord& record);
 
  private:
   StandaloneDir(FileSystem& fs, std::string dir, std::string release, StandaloneState state,

@@ -49,6 +49,14 @@ TEST_F(StandaloneDirTest, KeepsItsDataAndPortsOverACrash) {
   EXPECT_EQ(StandaloneDir::OfRunning(fs_, "d")->internal_port, 12601);
 }
 
+TEST_F(StandaloneDirTest, KeepsTheRecordOfMaxmemoryOverACrash) {
+  RunOnce("0.9.0");
+  const MemoryLimitRecord record{.limit = {5 << 20, true}, .earlier = {{6 << 20}, {7 << 20, true}}};
+  ASSERT_TRUE(StandaloneDir::Claim(fs_, "d", "0.9.0")->RecordMemoryLimit(record).ok());
+  fs_.Crash();
+  EXPECT_EQ(StandaloneDir::Claim(fs_, "d", "0.9.0")->state().memory_limit, record);
+}
+
 TEST_F(StandaloneDirTest, BeginsAgainAfterAnUnfinishedFirstStart) {
   RunOnce("0.4.0", /*formed=*/false);
   ASSERT_TRUE(RemoveTree(fs_, "d/kv").ok());

@@ -38,8 +38,8 @@ std::string_view PolicyWordOf(const MemoryLimit& limit) {
 absl::Status ApplyMemoryLimit(Formation& formation, const StandaloneOptions& options,
                               StandaloneDir& dir, const obs::Logger& logger) {
   const MemoryLimit wanted = MemoryLimitOf(options);
-  const std::optional<MemoryLimit> last = dir.state().memory_limit;
-  if (wanted.bytes == 0 && (!last || last->bytes == 0)) return absl::OkStatus();
+  const std::optional<MemoryLimitRecord> last = dir.state().memory_limit;
+  if (wanted.bytes == 0 && (!last || last->IsSettledAt(wanted))) return absl::OkStatus();
   if (!last) {
     logger->warn(
         "maxmemory evicts nothing, because this directory is from before release 0.9.0. To make a "
@@ -48,13 +48,15 @@ absl::Status ApplyMemoryLimit(Formation& formation, const StandaloneOptions& opt
     return absl::OkStatus();
   }
   const auto stored = formation.AwaitLimits();
-  if (!stored.ok() && (wanted != *last || absl::IsCancelled(stored.status()))) {
+  if (!stored.ok() && (!last->IsSettledAt(wanted) || absl::IsCancelled(stored.status()))) {
     return WithContext("cannot apply maxmemory", stored.status());
   }
   if (!stored.ok()) {
     logger->warn("the limits of maxmemory stay as they were: {}", stored.status().ToString());
     return absl::OkStatus();
   }
+  MemoryLimitRecord record = RecordBeforeChanges(*last, wanted, *stored);
+  KDB_RETURN_IF_ERROR(dir.RecordMemoryLimit(record));
   bool complete = true;
   for (const limitspb::Change& change : ChangesForMemoryLimit(options, *last, *stored)) {
     KDB_ASSIGN_OR_RETURN(const auto changed,
@@ -66,7 +68,8 @@ absl::Status ApplyMemoryLimit(Formation& formation, const StandaloneOptions& opt
     logger->info("maxmemory: each database without a limit of its own has the limit {} and {}",
                  SizeText(wanted.bytes), PolicyWordOf(wanted));
   }
-  return dir.RecordMemoryLimit(wanted);
+  record.earlier.clear();
+  return dir.RecordMemoryLimit(record);
 }
 
 }  // namespace
@@ -87,9 +90,9 @@ void LogStoredLimits(Formation& formation, const StandaloneOptions& options,
   if (!limited.ok()) {
     return logger->info("cannot list the limits of databases: {}", limited.status().ToString());
   }
-  const MemoryLimit memory = dir.state().memory_limit.value_or(MemoryLimit());
+  const MemoryLimitRecord memory = dir.state().memory_limit.value_or(MemoryLimitRecord());
   for (const limitspb::Database& database : *limited) {
-    if (options.limits.contains(database.number()) || HasMemoryLimit(database, memory)) continue;
+    if (options.limits.contains(database.number()) || memory.Explains(database)) continue;
     logger->info("{}; that is stored, and --database-limit {} none removes it",
                  DescribeLimit(database), database.number());
   }

@@ -17,13 +17,31 @@ struct MemoryLimit {
   friend bool operator==(const MemoryLimit&, const MemoryLimit&) = default;
 };
 
+// The directory's record that tells the limits of maxmemory from those that a user has chosen.
+struct MemoryLimitRecord {
+  MemoryLimit limit;
+  // Databases may still have these, because a start did not finish its changes.
+  std::vector<MemoryLimit> earlier = {};
+
+  // Whether maxmemory has given the database its limit.
+  bool Explains(const limitspb::Database& database) const;
+  // Whether every database that follows maxmemory has `wanted`.
+  bool IsSettledAt(const MemoryLimit& wanted) const { return limit == wanted && earlier.empty(); }
+
+  friend bool operator==(const MemoryLimitRecord&, const MemoryLimitRecord&) = default;
+};
+
 MemoryLimit MemoryLimitOf(const StandaloneOptions& options);
 
+// Returns the record to store before the first change to `wanted`. It stays right wherever the
+// changes stop. `stored` has the databases with a limit.
+MemoryLimitRecord RecordBeforeChanges(MemoryLimitRecord record, const MemoryLimit& wanted,
+                                      const std::vector<limitspb::Database>& stored);
+
 // Returns the changes that give the options' limit to each database without a limit of its own.
-// `stored` has the databases with a limit, and `last` is what the previous start gave them.
+// `last` is the record that the previous start has left.
 std::vector<limitspb::Change> ChangesForMemoryLimit(const StandaloneOptions& options,
-                                                    const MemoryLimit& last,
+                                                    const MemoryLimitRecord& last,
                                                     const std::vector<limitspb::Database>& stored);
-bool HasMemoryLimit(const limitspb::Database& database, const MemoryLimit& limit);
 
 }  // namespace kdb::ctl

@@ -33,7 +33,8 @@ TEST(MemoryLimitTest, ThePolicySaysWhichKeysGo) {
 
 TEST(MemoryLimitTest, ADatabaseKeepsALimitOfItsOwn) {
   const auto changes = ChangesForMemoryLimit(
-      CacheOptions({"--maxmemory-policy", "allkeys-lru", "--database-limit", "3 none"}), {5 << 20},
+      CacheOptions({"--maxmemory-policy", "allkeys-lru", "--database-limit", "3 none"}),
+      {.limit = {5 << 20}},
       {StoredCache(0, 5 << 20), StoredCache(1, 7 << 20), StoredCache(2, kTenMebibytes)});
   ASSERT_EQ(changes.size(), 13U);
   EXPECT_EQ(changes[0].number(), 0U);
@@ -43,11 +44,33 @@ TEST(MemoryLimitTest, ADatabaseKeepsALimitOfItsOwn) {
 }
 
 TEST(MemoryLimitTest, NoEvictionRemovesOnlyTheLimitsOfMaxmemory) {
-  const auto changes = ChangesForMemoryLimit(
-      CacheOptions({}), {kTenMebibytes}, {StoredCache(0, kTenMebibytes), StoredCache(1, 7 << 20)});
+  const auto changes =
+      ChangesForMemoryLimit(CacheOptions({}), {.limit = {kTenMebibytes}},
+                            {StoredCache(0, kTenMebibytes), StoredCache(1, 7 << 20)});
   ASSERT_EQ(changes.size(), 1U);
   EXPECT_EQ(changes[0].number(), 0U);
   EXPECT_EQ(changes[0].max_bytes(), 0U);
+}
+
+TEST(MemoryLimitTest, StartsThatAreKilledLeaveNoLimitThatLooksChosen) {
+  std::vector<limitspb::Database> stored = {StoredCache(0, 5 << 20), StoredCache(1, 5 << 20),
+                                            StoredCache(2, 5 << 20), StoredCache(3, 9 << 20)};
+  MemoryLimitRecord record = RecordBeforeChanges({.limit = {5 << 20}}, {6 << 20}, stored);
+  stored[0] = StoredCache(0, 6 << 20);
+  record = RecordBeforeChanges(record, {7 << 20}, stored);
+  stored[1] = StoredCache(1, 7 << 20);
+  record = RecordBeforeChanges(record, {}, stored);
+  EXPECT_FALSE(record.IsSettledAt({}));
+  const auto changes = ChangesForMemoryLimit(CacheOptions({}), record, stored);
+  ASSERT_EQ(changes.size(), 3U);
+  EXPECT_EQ(changes[2].number(), 2U);
+}
+
+TEST(MemoryLimitTest, TheRecordKeepsOnlyEarlierLimitsThatADatabaseHas) {
+  const MemoryLimitRecord last{{5 << 20}, {{6 << 20}, {7 << 20}}};
+  EXPECT_EQ(
+      RecordBeforeChanges(last, {7 << 20}, {StoredCache(0, 6 << 20), StoredCache(1, 7 << 20)}),
+      (MemoryLimitRecord{{7 << 20}, {{6 << 20}}}));
 }
 
 }  // namespace
