@@ -53,6 +53,9 @@ std::optional<MemoryLimitRecord> ReadMemoryLimitRecord(nlohmann::json& json) {
   for (nlohmann::json& each : json["maxmemory_earlier"]) {
     if (const auto earlier = ReadMemoryLimit(each)) record.earlier.push_back(*earlier);
   }
+  for (const nlohmann::json& number : json["unlimited_databases"]) {
+    if (number.is_number_unsigned()) record.unlimited.insert(number.get<uint32_t>());
+  }
   return record;
 }
 
@@ -64,6 +67,7 @@ nlohmann::json JsonOf(const MemoryLimitRecord& record) {
   nlohmann::json json = JsonOf(record.limit);
   for (const MemoryLimit& limit : record.earlier)
     json["maxmemory_earlier"].push_back(JsonOf(limit));
+  if (!record.unlimited.empty()) json["unlimited_databases"] = record.unlimited;
   return json;
 }
 

@@ -51,7 +51,8 @@ TEST_F(StandaloneDirTest, KeepsItsDataAndPortsOverACrash) {
 
 TEST_F(StandaloneDirTest, KeepsTheRecordOfMaxmemoryOverACrash) {
   RunOnce("0.9.0");
-  const MemoryLimitRecord record{.limit = {5 << 20, true}, .earlier = {{6 << 20}, {7 << 20, true}}};
+  const MemoryLimitRecord record{
+      .limit = {5 << 20, true}, .earlier = {{6 << 20}, {7 << 20, true}}, .unlimited = {0, 3}};
   ASSERT_TRUE(StandaloneDir::Claim(fs_, "d", "0.9.0")->RecordMemoryLimit(record).ok());
   fs_.Crash();
   EXPECT_EQ(StandaloneDir::Claim(fs_, "d", "0.9.0")->state().memory_limit, record);

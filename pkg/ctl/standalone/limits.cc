@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <string>
 
 #include "pkg/base/size_text.h"
@@ -76,6 +77,9 @@ absl::Status ApplyMemoryLimit(Formation& formation, const StandaloneOptions& opt
 
 absl::Status ApplyLimits(Formation& formation, const StandaloneOptions& options, StandaloneDir& dir,
                          const obs::Logger& logger) {
+  if (const std::optional<MemoryLimitRecord>& last = dir.state().memory_limit) {
+    KDB_RETURN_IF_ERROR(dir.RecordMemoryLimit(WithUnlimitedDatabases(*last, options)));
+  }
   for (const auto& [_, change] : options.limits) {
     KDB_ASSIGN_OR_RETURN(const auto changed,
                          ApplyChange(formation, LimitSource::kDatabaseLimit, change, logger));
@@ -95,6 +99,16 @@ void LogStoredLimits(Formation& formation, const StandaloneOptions& options,
     if (options.limits.contains(database.number()) || memory.Explains(database)) continue;
     logger->info("{}; that is stored, and --database-limit {} none removes it",
                  DescribeLimit(database), database.number());
+  }
+  if (memory.limit.bytes == 0) return;
+  for (const uint32_t number : memory.unlimited) {
+    const bool has_limit = std::ranges::count(*limited, number, &limitspb::Database::number) != 0;
+    if (has_limit || options.limits.contains(number)) continue;
+    logger->info(
+        "database {0}: no limit; that is stored, and --database-limit \"{0} {1} {2} yes\" returns "
+        "it "
+        "to maxmemory",
+        number, memory.limit.bytes, PolicyWordOf(memory.limit));
   }
 }
 

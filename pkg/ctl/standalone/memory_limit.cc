@@ -31,6 +31,15 @@ MemoryLimit MemoryLimitOf(const StandaloneOptions& options) {
           options.eviction == limitspb::ONLY_EXPIRING};
 }
 
+MemoryLimitRecord WithUnlimitedDatabases(MemoryLimitRecord record,
+                                         const StandaloneOptions& options) {
+  for (const auto& [number, change] : options.limits) {
+    record.unlimited.erase(number);
+    if (change.max_bytes() == 0) record.unlimited.insert(number);
+  }
+  return record;
+}
+
 MemoryLimitRecord RecordBeforeChanges(MemoryLimitRecord record, const MemoryLimit& wanted,
                                       const std::vector<limitspb::Database>& stored) {
   record.earlier.push_back(std::exchange(record.limit, wanted));
@@ -50,7 +59,8 @@ std::vector<limitspb::Change> ChangesForMemoryLimit(const StandaloneOptions& opt
     const auto found = std::ranges::find(stored, number, &limitspb::Database::number);
     const limitspb::Database present = found == stored.end() ? limitspb::Database() : *found;
     const bool has_own =
-        options.limits.contains(number) || (present.max_bytes() != 0 && !last.Explains(present));
+        options.limits.contains(number) ||
+        (present.max_bytes() == 0 ? last.unlimited.contains(number) : !last.Explains(present));
     if (has_own || HasMemoryLimit(present, wanted)) continue;
     limitspb::Change& change = changes.emplace_back();
     change.set_number(number);

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <vector>
 
 #include "pkg/ctl/standalone/arguments.h"
@@ -22,6 +23,7 @@ struct MemoryLimitRecord {
   MemoryLimit limit;
   // Databases may still have these, because a start did not finish its changes.
   std::vector<MemoryLimit> earlier = {};
+  std::set<uint32_t> unlimited = {};  // databases whose last --database-limit was none
 
   // Whether maxmemory has given the database its limit.
   bool Explains(const limitspb::Database& database) const;
@@ -32,6 +34,10 @@ struct MemoryLimitRecord {
 };
 
 MemoryLimit MemoryLimitOf(const StandaloneOptions& options);
+
+// Notes which databases the options leave without a limit, and which they give one.
+MemoryLimitRecord WithUnlimitedDatabases(MemoryLimitRecord record,
+                                         const StandaloneOptions& options);
 
 // Returns the record to store before the first change to `wanted`. It stays right wherever the
 // changes stop. `stored` has the databases with a limit.

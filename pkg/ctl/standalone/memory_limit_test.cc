@@ -52,6 +52,16 @@ TEST(MemoryLimitTest, NoEvictionRemovesOnlyTheLimitsOfMaxmemory) {
   EXPECT_EQ(changes[0].max_bytes(), 0U);
 }
 
+TEST(MemoryLimitTest, ADatabaseStaysWithoutALimitUntilItGetsOne) {
+  const StandaloneOptions cache = CacheOptions({"--maxmemory-policy", "allkeys-lru"});
+  MemoryLimitRecord record =
+      WithUnlimitedDatabases({}, CacheOptions({"--database-limit", "0 none"}));
+  record = WithUnlimitedDatabases(record, cache);
+  EXPECT_EQ(ChangesForMemoryLimit(cache, record, {}).at(0).number(), 1U);
+  record = WithUnlimitedDatabases(record, CacheOptions({"--database-limit", "0 10mb evict-any"}));
+  EXPECT_EQ(ChangesForMemoryLimit(cache, record, {}).at(0).number(), 0U);
+}
+
 TEST(MemoryLimitTest, StartsThatAreKilledLeaveNoLimitThatLooksChosen) {
   std::vector<limitspb::Database> stored = {StoredCache(0, 5 << 20), StoredCache(1, 5 << 20),
                                             StoredCache(2, 5 << 20), StoredCache(3, 9 << 20)};
