@@ -26,7 +26,7 @@ constexpr std::pair<const char*, const char*> kValueNames[] = {
     {"ID", "--cluster"},
     {"DURATION", "--ttl"},
     {"SIZE", "--max-size"},
-    {"refuse|evict", "--when-full"},
+    {"POLICY", "--when-full"},
 };
 
 struct CommandExample {
@@ -109,7 +109,7 @@ constexpr CommandExample kExamples[] = {
     {"database set", "Refuse writes above a quota",
      "database set 2 --max-size 5GiB --when-full refuse"},
     {"database set", "Make a cache, which may lose any key",
-     "database set 3 --max-size 1GiB --when-full evict"},
+     "database set 3 --max-size 1GiB --when-full evict-any"},
     {"database unset", "", "database unset 2"},
     {"recover", "Print the plan; this changes nothing",
      "recover --meta m1:8080,m2:8080,m3:8080 --kv kv1:8088,kv4:8088"},
