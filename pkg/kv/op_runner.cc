@@ -427,6 +427,7 @@ absl::Status OpRunner::RunAdmitted(const wire::Op& op, const redis::Command* com
 
 void OpRunner::JudgeGrowthAtEnd() {
   env_.usage.growth.judged_at_end = env_.limited.any() && env_.level >= kDrainLevel;
+  if (env_.rev != nullptr) env_.usage.growth.rev_before = *env_.rev;
 }
 
 absl::Status OpRunner::JudgeGrowth() {

@@ -1,8 +1,11 @@
-"""`fill` adds jobs until the database refuses one, and prints their number. `drain` runs all jobs, and prints how many ran.
+"""`drain` runs a worker whose first job fills the database. The worker then runs all those jobs.
+`start` adds jobs until the database refuses one, and tries to start a worker.
 
-A worker of two queues pops with BLPOP, so it would lose a job if the writes after the pop failed.
+Both print the number of jobs that were added, and of those that have finished or still wait.
+A worker of two queues pops with LPOP, so it would lose a job if the writes after the pop failed.
 """
 
+import contextlib
 import os
 import random
 import sys
@@ -26,9 +29,22 @@ def fill():
     raise RuntimeError("the database never became full")
 
 
+def work():
+    rq.Worker(queues, connection=connection).work(burst=True, logging_level="ERROR")
+
+
 def drain():
-    rq.SimpleWorker(queues, connection=connection).work(burst=True, logging_level="ERROR")
-    return queues[0].finished_job_registry.count
+    filling = queues[1].enqueue("rq_drain.fill")
+    work()
+    return filling.return_value(), queues[0].finished_job_registry.get_job_count(cleanup=False)
 
 
-print({"fill": fill, "drain": drain}[sys.argv[1]]())
+def start():
+    sent = fill()
+    with contextlib.suppress(redis.exceptions.OutOfMemoryError):
+        work()
+    return sent, queues[0].count
+
+
+if __name__ == "__main__":
+    print(*{"drain": drain, "start": start}[sys.argv[1]]())

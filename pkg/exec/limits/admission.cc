@@ -45,11 +45,12 @@ bool IsOfType(const redis::Command& command, uint32_t category) {
   return (command.categories & category) != 0;
 }
 
-absl::StatusOr<bool> WritesExistingHash(Call& call) {
+// Whether the command writes a hash that exists, and that has not changed after revision `rev`.
+absl::StatusOr<bool> WritesExistingHash(Call& call, uint64_t rev = UINT64_MAX) {
   if (!IsOfType(call.command, redis::acl::kHash)) return false;
   Entry entry;
   KDB_RETURN_IF_ERROR(call.keys.Find(call.args[1], &entry));
-  return entry.found() && entry.head().type == Type::kHash;
+  return entry.found() && entry.head().type == Type::kHash && entry.head().rev <= rev;
 }
 
 // As the heartbeat of RQ's worker does, right after the worker has popped a job.
@@ -63,11 +64,11 @@ absl::StatusOr<bool> OnlyReplacesFields(Call& call) {
   return true;
 }
 
-// A worker first updates the hash of its job or of itself. Then it may write further hashes, a
-// registry of running jobs, and a capped stream of events.
-absl::StatusOr<bool> FitsAWorkersUpdate(Call& call, bool is_first) {
-  if (is_first) return WritesExistingHash(call);
-  if (IsOfType(call.command, redis::acl::kHash | redis::acl::kSortedSet)) return true;
+// A worker updates the hash of its job or of itself. Before or after that, it may write further
+// hashes, registries of running jobs, and a capped stream of events.
+bool FitsAWorkersUpdate(Call& call) {
+  if (IsOfType(call.command, redis::acl::kHash | redis::acl::kSet | redis::acl::kSortedSet))
+    return true;
   if (!call.command.is(redis::kTrimsStream)) return false;
   redis::Arguments args = call.ArgumentsFrom(2);
   bool creates = true;
@@ -145,8 +146,9 @@ absl::StatusOr<Stop::Cause> AdmitToFull(Call& call, uint8_t database, const Data
   }
   KDB_RETURN_IF_ERROR(NoteKeysBefore(call.env, database));
   if (!growth.removed[database] && !growth.added[database]) {
-    KDB_ASSIGN_OR_RETURN(const bool fits, FitsAWorkersUpdate(call, !growth.overfilled[database]));
-    growth.added[database] = !fits;
+    growth.added[database] = !FitsAWorkersUpdate(call);
+    KDB_ASSIGN_OR_RETURN(const bool updates, WritesExistingHash(call, growth.rev_before));
+    if (updates) growth.updated.set(database);
   }
   growth.overfilled.set(database);
   return Stop::Cause::kNone;
@@ -180,7 +182,8 @@ absl::StatusOr<Stop> JudgeGrowth(const Environment& env, std::string& reply) {
     KDB_ASSIGN_OR_RETURN(const DatabaseLimit limit, LimitInForce(env, database));
     if (!limit.full) continue;  // the op has flushed the database
     KDB_ASSIGN_OR_RETURN(const uint64_t keys, KeysIn(env, database));
-    const bool produces = growth.added[database] && !growth.removed[database];
+    const bool only_updates = growth.updated[database] && !growth.added[database];
+    const bool produces = !only_updates && !growth.removed[database];
     Stop stop{produces ? Stop::Cause::kFull : CauseOfDraining(limit)};
     if (stop.cause == Stop::Cause::kFull && keys < growth.keys_before[database]) stop = {};
     if (!stop.undoes()) continue;

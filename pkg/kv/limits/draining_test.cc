@@ -75,6 +75,14 @@ TEST_F(DrainingTest, AWorkerMayUpdateItsJob) {
   EXPECT_THAT(Run("XADD events MAXLEN 9 * a b"), StartsWith("-OOM"));
 }
 
+// These are RQ's transactions after a pop, and for a scheduled job.
+TEST_F(DrainingTest, OnlyAHashThatIsOlderThanTheOpMakesAnUpdate) {
+  EXPECT_EQ(Outcome({"HSET run:1 a b", "ZADD started 1 job", "SADD runs 1", "HSET job state busy"}),
+            "done");
+  EXPECT_EQ(Outcome({"SADD queues q", "HSET job2 a b", "HSET job2 a c", "ZADD later 1 job2"}),
+            "-OOM");
+}
+
 TEST_F(DrainingTest, WorkersWaitForAMeasurementBeforeHalfTheLimitMore) {
   const std::string value(kLimit / 2, 'v');
   EXPECT_EQ(Outcome({"RPOP wait", "SET result " + value}), "done");

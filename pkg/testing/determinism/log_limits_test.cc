@@ -27,6 +27,11 @@ void LogGenerator::AddDatabaseLimit() {
           OpOf({"eval", "redis.call('rpop', KEYS[1]) redis.call('set', KEYS[1] .. 1, ARGV[1])", "1",
                 "queue", value},
                database),
+          OpOf({"eval",
+                "redis.call('sadd', KEYS[1] .. 1, ARGV[1]) redis.call('hset', KEYS[1], 'a', 1) "
+                "redis.call('hset', KEYS[1], 'b', 2)",
+                "1", "{worker}", ttl_ms},
+               database),
           OpOf({"kdb.limit"}, database)},
          1 << 20);
     if (has_policies && random_.OneIn(3)) {
