@@ -180,10 +180,12 @@ restore:
   resources: {}
   podTemplate: {labels: {}, annotations: {}, spec: {}}
 
-# Live migration from a running Redis or Valkey into the empty cluster. status.import has the phase and the lag.
+# Live migration from a running Redis or Valkey into the empty cluster, or into empty databases. status.import has the phase and the lag.
 import:
   # Such as redis://redis:6379, or rediss:// for TLS. Empty: off.
   from: ""
+  # databases: "0=2,3"  # only these: 0 goes into 2, and 3 into 3. With --set, write a comma as \,
+  # skip: true          # leave out the keys and libraries that cannot be imported
   user: ""
   # A Secret with the source's password, and the key of the password in it.
   passwordSecretName: ""

@@ -81,6 +81,8 @@ restore:
   podTemplate: {labels: {tier: batch}}
 import:
   from: rediss://redis:6380
+  databases: 0=2,3
+  skip: true
   user: mover
   passwordSecretName: redis
   passwordSecretKey: redis-password

@@ -20,9 +20,14 @@ struct Import {
   std::string source_certificate_secret;
   std::string target_certificate_secret;
   std::string max_spool;
+  std::string databases;  // the value of --db, such as "0=2,3"
+  bool skip = false;
   bool restart = false;
   Step step = Step::kFollow;
   BackupPods pods;  // without a store
+
+  // `status` is status.import. Another source or other databases make another import.
+  bool IsDescribedBy(const kube::Json& status) const;
 };
 
 // Takes the field of the spec, and returns nothing if it names no source.

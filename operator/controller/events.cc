@@ -102,6 +102,10 @@ std::optional<Event> RescueEvent(const api::Cluster& cluster, const kube::Json& 
 std::optional<Event> ImportEvent(const api::Cluster& cluster, const kube::Json& status) {
   const std::string phase = TextAt(status, "/import/phase");
   const std::string message = TextAt(status, "/import/message");
+  const std::string reason = TextAt(status, "/import/reason");
+  if (!reason.empty() && reason != TextAt(cluster.status, "/import/reason")) {
+    return Event{true, reason, message};
+  }
   if (phase == TextAt(cluster.status, "/import/phase")) return std::nullopt;
   if (phase == "ClientsMayMove") return Event{false, phase, message};
   if (phase != "Switched" && phase != "Failed") return std::nullopt;
@@ -114,11 +118,12 @@ std::optional<Event> AbandonedImportEvent(const api::Cluster& cluster) {
   const std::string source = TextAt(before, "/from");
   const std::string phase = TextAt(before, "/phase");
   if (!kube::At<bool>(before, "/clientsMayMove", false) || phase == "Switched" ||
-      phase == "Failed" || (cluster.live_import && cluster.live_import->from == source)) {
+      phase == "Failed" || (cluster.live_import && cluster.live_import->IsDescribedBy(before))) {
     return std::nullopt;
   }
   return Event{true, "ImportAbandoned",
-               "clients were told to move, but spec.import no longer names " + source +
+               "clients were told to move, but spec.import no longer names that import from " +
+                   source +
                    ". The source's write pause ends, and nothing copies writes in either "
                    "direction: point all clients at one side now"};
 }

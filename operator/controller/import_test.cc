@@ -3,10 +3,9 @@
 #include <chrono>
 #include <string>
 
-#include "operator/controller/backup_fixture_test.h"
+#include "operator/controller/import_fixture_test.h"
 #include "operator/resources/backup.h"
-#include "operator/tasks/scaling_checks.h"
-#include "pkg/acl/user.h"
+#include "pkg/shard/feature_versions.h"
 
 namespace kdb::controller {
 namespace {
@@ -15,70 +14,6 @@ using ::testing::Contains;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::Not;
-
-class ImportTest : public BackupFixture {
- protected:
-  static constexpr char kJob[] = "my-import";
-  static constexpr char kSource[] = R"({"import": {"from": "redis://old:6379"}})";
-
-  ImportTest() { servers_.meta_level = tasks::kMetaLevelOfWeights; }
-
-  void Change(const std::string& spec) {
-    PatchSpec(spec);
-    Rounds(2);
-  }
-  void RunImport() {
-    Start();
-    Change(kSource);
-    pod_ = StartJobPod(kJob);
-    Patch(kube::kPod, pod_, Json::parse(R"({"status": {"podIP": "10.9.9.9",
-        "containerStatuses": [{"name": "backup", "state": {"running": {"startedAt": "now"}}}]}})"));
-  }
-  void Report(const char* phase, int lag = 0, int seconds = 5) {
-    servers_.metrics["10.9.9.9:9080"] = fmt::format(
-        "kdb_import_phase{{phase=\"connecting\"}} 0\nkdb_import_phase{{phase=\"{}\"}} 1\n"
-        "kdb_import_lag_bytes {}\nkdb_import_lag_seconds 2.6\nkdb_import_progress_ratio 0.4\n"
-        "kdb_import_remaining_seconds -1\n",
-        phase, lag);
-    PassAfter(std::chrono::seconds(seconds));
-  }
-  void End(bool succeeded, const std::string& report) {
-    EndJobPod(pod_, succeeded, report);
-    EndJob(kJob, succeeded);
-    Pass();
-  }
-  std::string Word() {
-    return kube::AnnotationOf(Get(kube::kPod, pod_), resources::kImportStepAnnotation);
-  }
-  std::string Phase() { return StatusText("/import/phase"); }
-  void EndBesideSidecar(int code, const char* report) {
-    Json patch = Json::parse(R"({"status": {"containerStatuses": [
-        {"name": "backup"}, {"name": "mesh", "state": {"running": {"startedAt": "now"}}}]}})");
-    patch["status"]["containerStatuses"][0]["state"]["terminated"] = {{"exitCode", code},
-                                                                      {"message", report}};
-    Patch(kube::kPod, pod_, patch);
-    Rounds(2);
-  }
-  void RedefineDefault(const char* rules) {
-    servers_.catalog.clear_users();
-    catalog::User& user = *servers_.catalog.add_users();
-    user.set_name("default");
-    user.set_rules(acl::User::Parse(rules).value().Text());
-    Rounds(3);
-  }
-  // Returns "SECRET/KEY" of the password for the proxies.
-  std::string Login() {
-    const Json pod = PodTemplate(kube::kJob, kJob);
-    for (const Json& each : kube::PartAt(pod, "/spec/containers/0/env")) {
-      if (kube::TextAt(each, "/name") != "KDB_PASSWORD") continue;
-      const Json& source = kube::PartAt(each, "/valueFrom/secretKeyRef");
-      return kube::TextAt(source, "/name") + "/" + kube::TextAt(source, "/key");
-    }
-    return "";
-  }
-
-  std::string pod_;
-};
 
 TEST_F(ImportTest, OneValueStartsTheJobOnceTheClusterServes) {
   CreateCluster(kSource);
@@ -343,6 +278,50 @@ TEST_F(ImportTest, ACutoverCanEndAlthoughThePodCannotBeReadAnyMore) {
   EXPECT_EQ(Status()["import"]["cutoverStarted"], true);
   Change(R"({"import": {"step": "Done"}})");
   EXPECT_EQ(Word(), "done");
+}
+
+TEST_F(ImportTest, DatabasesMayBeTextOrANumber) {
+  servers_.meta_level = shard::kFinalized.meta;
+  Start(R"({"import": {"from": "old", "databases": "0=2,3", "skip": true}})");
+  EXPECT_THAT(Arguments(kube::kJob, kJob), Contains("--db=0=2,3"));
+  EXPECT_THAT(Arguments(kube::kJob, kJob), Contains("--skip"));
+  Change(R"({"import": {"databases": 0}})");
+  EXPECT_THAT(Arguments(kube::kJob, kJob), Contains("--db=0"));
+  EXPECT_EQ(StatusText("/import/databases"), "0");
+  Change(R"json({"import": {"databases": "$(KDB_PASSWORD) --restart"}})json");
+  EXPECT_THAT(Arguments(kube::kJob, kJob), Contains("--db=$$(KDB_PASSWORD) --restart"));
+  FailWith(kJob, "choose a free database with --db, or pass --skip");
+  EXPECT_THAT(StatusText("/import/message"),
+              HasSubstr("with spec.import.databases, or pass spec.import.skip"));
+}
+
+TEST_F(ImportTest, DatabasesAndSkipNeedANewImageButNoFinalization) {
+  Start();
+  Change(R"({"import": {"from": "old", "skip": true}})");
+  EXPECT_THAT(StatusText("/import/message"), HasSubstr("spec.import.skip needs release 0.9.0"));
+  Change(R"({"import": {"skip": null, "databases": 3}})");
+  EXPECT_THAT(StatusText("/import/message"), HasSubstr("databases needs release 0.9.0"));
+  EXPECT_THAT(Events(), ElementsAre("Warning UpgradeNeeded"));
+  EXPECT_FALSE(Has(kube::kJob, kJob));
+  ServerIn("my-meta-0").set_known_apply_level(shard::kFinalized.meta);
+  Rounds(2);
+  EXPECT_TRUE(Has(kube::kJob, kJob));
+  EXPECT_EQ(StatusText("/import/reason"), "");
+}
+
+TEST_F(ImportTest, OtherDatabasesOfTheSameSourceAreAnotherImport) {
+  servers_.meta_level = shard::kFinalized.meta;
+  RunImport();
+  Report("clients-may-move");
+  Change(R"({"import": {"step": "Done"}})");
+  End(true, "{}");
+  Change(R"({"import": {"databases": "1=2"}})");
+  EXPECT_EQ(Phase(), "Skipped");
+  EXPECT_THAT(StatusText("/import/message"), HasSubstr("set it to Follow"));
+  Change(R"({"import": {"step": "Follow"}})");
+  EXPECT_THAT(Arguments(kube::kJob, kJob), Contains("--db=1=2"));
+  EXPECT_FALSE(Status()["import"].contains("clientsMayMove"));
+  EXPECT_THAT(Events(), ElementsAre("Normal ClientsMayMove", "Normal ImportSwitched"));
 }
 
 }  // namespace

@@ -432,6 +432,10 @@ std::set<uint64_t> GroupsOfRescueJob(const Json& job) {
   return gids;
 }
 
+std::string ImportRequest(const api::Import& spec) {
+  return spec.databases.empty() ? spec.from : fmt::format("{} --db={}", spec.from, spec.databases);
+}
+
 Desired ImportJob(const api::Cluster& cluster, const api::Import& spec,
                   const ImportTarget& target) {
   Invocation run{.verb = "import",
@@ -442,6 +446,8 @@ Desired ImportJob(const api::Cluster& cluster, const api::Import& spec,
   if (!spec.max_spool.empty()) {
     run.flags.push_back(fmt::format("--max-spool={}", ParseQuantity(spec.max_spool).value_or(0)));
   }
+  if (!spec.databases.empty()) run.flags.push_back("--db=" + spec.databases);
+  if (spec.skip) run.flags.emplace_back("--skip");
   if (spec.restart) run.flags.emplace_back("--restart");
   Json job = JobTemplate(cluster, spec.pods, run);
   Json& pod = job["spec"]["template"];
@@ -451,7 +457,7 @@ Desired ImportJob(const api::Cluster& cluster, const api::Import& spec,
   AddVolume("kdb-import", kImportStepDir, true, {{"downwardAPI", {{"items", Json::array({step})}}}},
             &pod["spec"]);
   job["metadata"]["annotations"][kJobStampAnnotation] = fmt::format("{:08x}", Crc32c(pod.dump()));
-  job["metadata"]["annotations"][kRequestAnnotation] = spec.from;
+  job["metadata"]["annotations"][kRequestAnnotation] = ImportRequest(spec);
   // A failed Job must stay, or the operator would start it again unasked.
   job["spec"].erase("ttlSecondsAfterFinished");
   job["spec"]["backoffLimit"] = kImportRetries;

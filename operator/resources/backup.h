@@ -70,6 +70,8 @@ struct ImportTarget {
   std::string password_secret = {};  // of the user `default`; empty: it needs no password
   std::string password_key = {};
 };
+// Returns the kRequestAnnotation of that import's Job.
+std::string ImportRequest(const api::Import& spec);
 // The Job does not depend on `spec.step`.
 Desired ImportJob(const api::Cluster& cluster, const api::Import& spec, const ImportTarget& target);
 

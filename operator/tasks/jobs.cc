@@ -53,6 +53,8 @@ constexpr FlagField kImportFields[] = {{"--from", "from"},
                                        {"--from-cacert", "caSecretName"},
                                        {"--from-cert", "sourceCertificateSecretName"},
                                        {"--cert", "targetCertificateSecretName"},
+                                       {"--db", "databases"},
+                                       {"--skip", "skip"},
                                        {"--max-spool", "maxSpool"},
                                        {"--restart", "restart"},
                                        {"--scratch", "scratch"}};

@@ -918,7 +918,9 @@ spec:
                     resources: *backupResources
                     podTemplate: *backupPods
                 import:
-                  description: Live migration from a running Redis or Valkey into the empty cluster. The migration is on if `from` is set.
+                  description: >-
+                    Live migration from a running Redis or Valkey. The migration is on if `from` is set. The cluster must be
+                    empty, or with `databases` only the target databases.
                   type: object
                   default: {}
                   properties:
@@ -933,7 +935,22 @@ spec:
                         - rule: "!self.contains('@')"
                           message: "the address must not have a login: set user and passwordSecretName"
                         - rule: self.matches('^((rediss?://)?[^ /?]+/?0?)?$')
-                          message: "not an address: write it like redis://redis:6379, without a database"
+                          message: "not an address: write it like redis://redis:6379, without a database; set databases to choose one"
+                    databases:
+                      description: >-
+                        Copies only these databases, such as 3 or "0=2,3", where 0=2 puts the keys of database 0 into database 2.
+                        Other applications may use the cluster's other databases. The Job then copies by SCAN, and leaves out
+                        function libraries. Another value starts another migration. With `helm --set`, write a comma as `\,`.
+                      x-kubernetes-int-or-string: true
+                      maxLength: 200
+                      x-kubernetes-validations:
+                        - rule: >-
+                            type(self) == int ? self >= 0 && self <= 15 :
+                            self.matches('^(([0-9]{1,9}=)?(1[0-5]|[0-9])(,([0-9]{1,9}=)?(1[0-5]|[0-9]))*)?$')
+                          message: "not a list of databases: write it like 3 or 0=2,3, without spaces; the cluster has the databases 0 to 15"
+                    skip:
+                      description: If true, leaves out the keys and libraries that cannot be imported. The Job then copies by SCAN.
+                      type: boolean
                     user:
                       description: User name for the login at the source. If unset, the Job logs in as default.
                       type: string
@@ -1237,6 +1254,9 @@ spec:
                     from:
                       description: Address of the source that status.import describes.
                       type: string
+                    databases:
+                      description: The value of spec.import.databases that status.import describes.
+                      type: string
                     phase:
                       description: >-
                         Phase of the live migration. The order is Pending, Connecting, Receiving, Checking, Loading, Following,
@@ -1244,6 +1264,11 @@ spec:
                       type: string
                     message:
                       description: The current activity of the import, or your next step.
+                      type: string
+                    reason:
+                      description: >-
+                        Present if the message needs your attention. A Warning Event has the same reason. The values are
+                        UpgradeNeeded.
                       type: string
                     pod:
                       description: The pod that runs the import, or that told clients to move.

@@ -19,6 +19,7 @@
 #include "operator/tasks/scaling_checks.h"
 #include "operator/tasks/tasks.h"
 #include "pkg/acl/user.h"
+#include "pkg/shard/feature_versions.h"
 
 namespace kdb::tasks {
 namespace {
@@ -115,6 +116,14 @@ Outcome CheckImportSecrets(Scope& scope, const api::Import& spec) {
   return worst;
 }
 
+// The Job gets the servers' image. The feature version alone would wait for the finalization.
+bool ImageImportsByScan(const Scope& scope) {
+  return shard::IsFinalized(scope.catalog->apply_level()) ||
+         std::ranges::any_of(scope.Group(0), [](const Server* server) {
+           return server->status && shard::IsFinalized(server->status->known_apply_level());
+         });
+}
+
 Outcome StartImport(Scope& scope, const api::Import& spec) {
   if (Outcome outcome = CheckImportSecrets(scope, spec); !outcome.done()) return outcome;
   const kube::Object proxies =
@@ -127,6 +136,11 @@ Outcome StartImport(Scope& scope, const api::Import& spec) {
   if (scope.catalog->apply_level() < kMetaLevelOfWeights) {
     return Fail("UpgradeNeeded",
                 "spec.import needs release 0.8.0 or later: set a newer spec.image");
+  }
+  if ((!spec.databases.empty() || spec.skip) && !ImageImportsByScan(scope)) {
+    return Fail("UpgradeNeeded",
+                fmt::format("spec.import.{} needs release 0.9.0 or later: set a newer spec.image",
+                            spec.databases.empty() ? "skip" : "databases"));
   }
   resources::ImportTarget target = TargetOfImport(scope, spec);
   if (Outcome login = FindImportLogin(scope, spec, &target); !login.done()) return login;
@@ -182,9 +196,11 @@ Outcome KeepImport(Scope& scope) {
   if (job == nullptr) {
     Outcome outcome = may_start ? StartImport(scope, spec) : Done();
     if (!outcome.done()) scope.import_status["message"] = outcome.message;
+    if (outcome.reason == "UpgradeNeeded") scope.import_status["reason"] = outcome.reason;
     return outcome;
   }
-  if (!ImportsFrom(*job, spec.from) || (cluster.hibernate && !StateOfJob(scope, *job).Finished())) {
+  if (!ServesRequest(*job, resources::ImportRequest(spec)) ||
+      (cluster.hibernate && !StateOfJob(scope, *job).Finished())) {
     return DeleteJob(scope, *job);
   }
   // A running import keeps its settings and its image, because a new one may not be able to resume.

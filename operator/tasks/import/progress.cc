@@ -122,7 +122,7 @@ kube::Json ProgressOfImport(Scope& scope, const api::Import& spec, const kube::J
     return InPhase("Switched", "the import has ended, and spec.import may be removed");
   }
   if (PauseIsLost(scope, before)) {
-    if (phase == "Failed") return before;  // later pods only find that the cluster is not empty
+    if (phase == "Failed") return before;  // later pods only find that the target is not empty
     return InPhase("Failed",
                    "clients were told to move, but the source accepts writes again, and nothing "
                    "copies them: stop its writers now; " +
@@ -136,7 +136,8 @@ kube::Json ProgressOfImport(Scope& scope, const api::Import& spec, const kube::J
         state.trouble + (switches ? "; before another try, set spec.import.step to Follow" : ""));
   }
   if (job == nullptr && spec.step == api::Import::Step::kDone) {
-    return InPhase("Skipped", "spec.import.step is Done, so no import starts");
+    return InPhase("Skipped",
+                   "spec.import.step is Done, so no import starts; set it to Follow to start one");
   }
   if (scope.cluster.hibernate) return InPhase("Pending", "spec.hibernate is true");
   return InPhase("Pending", state.trouble.empty() ? "waiting for the Job's pod" : state.trouble);
@@ -144,8 +145,9 @@ kube::Json ProgressOfImport(Scope& scope, const api::Import& spec, const kube::J
 
 }  // namespace
 
-bool ImportsFrom(const kube::Json& job, const std::string& source) {
-  return !kube::IsDeleting(job) && kube::AnnotationOf(job, resources::kRequestAnnotation) == source;
+bool ServesRequest(const kube::Json& job, const std::string& request) {
+  return !kube::IsDeleting(job) &&
+         kube::AnnotationOf(job, resources::kRequestAnnotation) == request;
 }
 
 kube::Object ImportingPod(const Scope& scope, const kube::Json& job) {
@@ -163,15 +165,16 @@ Outcome ReadImport(Scope& scope) {
   if (!cluster.live_import) return Done();
   const api::Import& spec = *cluster.live_import;
   kube::Json before = kube::PartAt(cluster.status, "/import");
-  if (kube::TextAt(before, "/from") != spec.from) before = nullptr;
+  if (!spec.IsDescribedBy(before)) before = nullptr;
   kube::Object job = scope.store.Get(kube::kJob, cluster.ns, resources::ImportName(cluster));
-  if (job != nullptr && !ImportsFrom(*job, spec.from)) job = nullptr;
+  if (job != nullptr && !ServesRequest(*job, resources::ImportRequest(spec))) job = nullptr;
   const kube::Object pod = job == nullptr ? nullptr : ImportingPod(scope, *job);
   if (pod == nullptr) scope.memory.next_import_look = {};
 
   kube::Json status = ProgressOfImport(scope, spec, before, job, pod);
   const std::string phase = kube::TextAt(status, "/phase");
   status["from"] = spec.from;
+  if (!spec.databases.empty()) status["databases"] = spec.databases;
   if (pod != nullptr) status["pod"] = kube::NameOf(*pod);
   if (pod != nullptr && HasCutoverStarted(*pod)) status["cutoverStarted"] = true;
   const bool released = kube::At<bool>(before, "/clientsMayMove", false);

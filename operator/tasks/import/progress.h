@@ -7,8 +7,8 @@
 
 namespace kdb::tasks {
 
-// The Job was made for this source, and is not being deleted.
-bool ImportsFrom(const kube::Json& job, const std::string& source);
+// The Job has this kRequestAnnotation, and is not being deleted.
+bool ServesRequest(const kube::Json& job, const std::string& request);
 // Returns the Job's pod in which kdb-backup runs now, or null.
 kube::Object ImportingPod(const Scope& scope, const kube::Json& job);
 

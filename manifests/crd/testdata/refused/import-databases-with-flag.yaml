@@ -1,0 +1,7 @@
+# not a list of databases
+apiVersion: kdb.eraft.io/v1alpha1
+kind: KDBCluster
+metadata: {name: refused}
+spec:
+  image: eraftkdb/eraftkdb:0.9.0
+  import: {from: redis, databases: "3 --restart"}

@@ -1,0 +1,7 @@
+# the cluster has the databases 0 to 15
+apiVersion: kdb.eraft.io/v1alpha1
+kind: KDBCluster
+metadata: {name: refused}
+spec:
+  image: eraftkdb/eraftkdb:0.9.0
+  import: {from: redis, databases: 0=16}
