@@ -1268,7 +1268,7 @@ spec:
                     reason:
                       description: >-
                         Present if the message needs your attention. A Warning Event has the same reason. The values are
-                        UpgradeNeeded.
+                        UpgradeNeeded and SwitchedWithWarning.
                       type: string
                     pod:
                       description: The pod that runs the import, or that told clients to move.

@@ -324,5 +324,18 @@ TEST_F(ImportTest, OtherDatabasesOfTheSameSourceAreAnotherImport) {
   EXPECT_THAT(Events(), ElementsAre("Normal ClientsMayMove", "Normal ImportSwitched"));
 }
 
+TEST_F(ImportTest, AWarningOfTheReportOutlivesTheJob) {
+  RunImport();
+  Report("clients-may-move");
+  End(true, R"({"phase": "switched", "warning": "left out 2 keys"})");
+  ASSERT_TRUE(api_.Delete(kube::kPod, "shop", pod_, {}).ok());
+  ASSERT_TRUE(api_.Delete(kube::kJob, "shop", kJob, {}).ok());
+  Restart();
+  Rounds(2);
+  EXPECT_EQ(Phase(), "Switched");
+  EXPECT_THAT(StatusText("/import/message"), HasSubstr("Warning: left out 2 keys"));
+  EXPECT_THAT(Events(), ElementsAre("Normal ClientsMayMove", "Warning SwitchedWithWarning"));
+}
+
 }  // namespace
 }  // namespace kdb::controller

@@ -111,15 +111,24 @@ bool PauseIsLost(const Scope& scope, const kube::Json& before) {
          kube::TextAt(*pod, "/status/phase") == "Failed" || AbsenceOfNode(scope, *pod).has_value();
 }
 
+kube::Json AfterSwitch(const kube::Json& report) {
+  const std::string ended = "the import has ended, and spec.import may be removed";
+  const std::string warning = WithFieldNames(kube::TextAt(report, "/warning"), "import");
+  if (warning.empty()) return InPhase("Switched", ended);
+  kube::Json progress = InPhase("Switched", ended + ". Warning: " + warning);
+  progress["reason"] = "SwitchedWithWarning";
+  return progress;
+}
+
 // `before` is the last status of this import. `job` and `pod` may be null.
 kube::Json ProgressOfImport(Scope& scope, const api::Import& spec, const kube::Json& before,
                             const kube::Object& job, const kube::Object& pod) {
   const std::string phase = kube::TextAt(before, "/phase");
   const JobState state = job == nullptr ? JobState() : StateOfJob(scope, *job);
+  if (phase == "Switched") return before;  // the report may be gone
   // The pod succeeds a moment before its Job.
-  if (phase == "Switched" || state.phase == JobState::Phase::kSucceeded ||
-      !state.report.is_null()) {
-    return InPhase("Switched", "the import has ended, and spec.import may be removed");
+  if (state.phase == JobState::Phase::kSucceeded || !state.report.is_null()) {
+    return AfterSwitch(state.report);
   }
   if (PauseIsLost(scope, before)) {
     if (phase == "Failed") return before;  // later pods only find that the target is not empty
