@@ -8,6 +8,11 @@ bool Import::IsDescribedBy(const kube::Json& status) const {
   return kube::TextAt(status, "/from") == from && kube::TextAt(status, "/databases") == databases;
 }
 
+const char* NameOfStep(Import::Step step) {
+  constexpr const char* kNames[] = {"Follow", "Prepare", "Switch", "Done"};
+  return kNames[static_cast<int>(step)];
+}
+
 std::optional<Import> ParseImport(const kube::Json& spec) {
   using kube::TextAt;
   Import parsed{.from = TextAt(spec, "/from"),
@@ -26,9 +31,10 @@ std::optional<Import> ParseImport(const kube::Json& spec) {
   if (kube::PartAt(spec, "/databases").is_number()) {
     parsed.databases = std::to_string(kube::At<int64_t>(spec, "/databases", 0));
   }
-  if (TextAt(spec, "/step") == "Prepare") parsed.step = Import::Step::kPrepare;
-  if (TextAt(spec, "/step") == "Switch") parsed.step = Import::Step::kSwitch;
-  if (TextAt(spec, "/step") == "Done") parsed.step = Import::Step::kDone;
+  using enum Import::Step;
+  for (const Import::Step step : {kPrepare, kSwitch, kDone}) {
+    if (TextAt(spec, "/step") == NameOfStep(step)) parsed.step = step;
+  }
   return parsed;
 }
 

@@ -30,6 +30,9 @@ struct Import {
   bool IsDescribedBy(const kube::Json& status) const;
 };
 
+// As the spec writes it.
+const char* NameOfStep(Import::Step step);
+
 // Takes the field of the spec, and returns nothing if it names no source.
 std::optional<Import> ParseImport(const kube::Json& spec);
 

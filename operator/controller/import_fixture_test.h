@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <string>
+#include <string_view>
 
 #include "operator/controller/backup_fixture_test.h"
 #include "operator/resources/backup.h"
@@ -22,6 +23,7 @@ class ImportTest : public BackupFixture {
     PatchSpec(spec);
     Rounds(2);
   }
+  void SetStep(const char* step) { Change(Json{{"import", {{"step", step}}}}.dump()); }
   void RunImport() {
     Start();
     Change(kSource);
@@ -38,6 +40,9 @@ class ImportTest : public BackupFixture {
         "kdb_import_lag_bytes {}\nkdb_import_lag_seconds 2.6\nkdb_import_progress_ratio 0.4\n"
         "kdb_import_remaining_seconds -1\n",
         phase, lag);
+    if (has_prepare_ && std::string_view(phase) != "prepared") {
+      servers_.metrics["10.9.9.9:9080"] += "kdb_import_phase{phase=\"prepared\"} 0\n";
+    }
     PassAfter(std::chrono::seconds(seconds));
   }
   void End(bool succeeded, const std::string& report) {
@@ -76,6 +81,7 @@ class ImportTest : public BackupFixture {
   }
 
   std::string pod_;
+  bool has_prepare_ = true;  // false: the pod runs release 0.8.0
 };
 
 }  // namespace kdb::controller

@@ -68,6 +68,7 @@ struct Memory {
 
   // The last answer of the import's pod.
   kube::Json import_progress;
+  bool import_lacks_prepare = false;  // the pod runs release 0.8.0
   std::chrono::nanoseconds next_import_look{0};
 
   // When a rescue began to wait for a proxy that has an old catalog.

@@ -108,7 +108,7 @@ spec:
                 has(oldSelf.status.__import__) && (has(oldSelf.status.__import__.clientsMayMove) ||
                 has(oldSelf.status.__import__.cutoverStarted) && oldSelf.status.__import__.phase == 'Unknown')
               fieldPath: .spec.import.step
-              message: "clients may not move yet: set Switch, wait until status.import.phase is ClientsMayMove, move them, and then set Done"
+              message: "clients may not move yet: set Prepare and then Switch, wait until status.import.phase is ClientsMayMove, move the clients, and then set Done"
           properties:
             apiVersion:
               type: string
@@ -1268,7 +1268,7 @@ spec:
                     reason:
                       description: >-
                         Present if the message needs your attention. A Warning Event has the same reason. The values are
-                        UpgradeNeeded and SwitchedWithWarning.
+                        UpgradeNeeded, CutoverFailed and SwitchedWithWarning.
                       type: string
                     pod:
                       description: The pod that runs the import, or that told clients to move.
@@ -1290,8 +1290,11 @@ spec:
                       type: integer
                       format: int64
                     cutoverStarted:
-                      description: True once the operator has told the running pod to start the cutover.
+                      description: True once the operator has told the running pod to start the cutover. Absent again after a failed cutover.
                       type: boolean
+                    failedStep:
+                      description: The step at which the cutover failed. No cutover starts until spec.import.step changes.
+                      type: string
                     clientsMayMove:
                       description: True from the phase ClientsMayMove on. No new Job starts then.
                       type: boolean

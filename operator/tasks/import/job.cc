@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cstdint>
 #include <string>
 #include <utility>
 #include <vector>
@@ -13,6 +12,7 @@
 #include "operator/resources/objects.h"
 #include "operator/resources/tls.h"
 #include "operator/tasks/import/progress.h"
+#include "operator/tasks/import/steps.h"
 #include "operator/tasks/jobs.h"
 #include "operator/tasks/objects.h"
 #include "operator/tasks/rollouts.h"
@@ -23,9 +23,6 @@
 
 namespace kdb::tasks {
 namespace {
-
-constexpr char kImportReminderAnnotation[] = "kdb.eraft.io/import-reminder";
-constexpr int64_t kImportReminderMillis = 5000;
 
 // Where TLS is optional, the Job uses it if that needs nothing more from the user.
 resources::ImportTarget TargetOfImport(const Scope& scope, const api::Import& spec) {
@@ -160,30 +157,6 @@ Outcome DeleteOutdatedImport(Scope& scope, const api::Import& spec, const kube::
   return IsOutdatedJob(job, wanted.object) ? DeleteJob(scope, job) : Done();
 }
 
-// The kubelet copies the annotation into the file that kdb-backup reads. If it misses the change,
-// its next sync is over a minute away. So the pod keeps changing while kdb-backup waits for the
-// step.
-Outcome PassStepOn(Scope& scope, api::Import::Step step, const kube::Json& pod) {
-  if (step == api::Import::Step::kFollow) return Done();
-  const bool prepares = step == api::Import::Step::kPrepare;
-  const bool ends = step == api::Import::Step::kDone;
-  const std::string word = prepares ? "prepare" : ends ? "done" : "switch";
-  const std::string phase = kube::TextAt(scope.import_status, "/phase");
-  // The cutover would pause the source, and the status could not say when clients may move.
-  if (step == api::Import::Step::kSwitch && phase == "Unknown") return Done();
-  const bool waits =
-      ends ? phase == "ClientsMayMove" : phase == "CaughtUp" || (!prepares && phase == "Prepared");
-  const std::string reminder = std::to_string(scope.wall_millis / kImportReminderMillis);
-  const bool reminds = waits && kube::AnnotationOf(pod, kImportReminderAnnotation) != reminder;
-  if (!reminds && kube::AnnotationOf(pod, resources::kImportStepAnnotation) == word) return Done();
-  kube::Json patch;
-  patch["metadata"]["annotations"][kImportReminderAnnotation] = reminder;
-  patch["metadata"]["annotations"][resources::kImportStepAnnotation] = word;
-  const absl::Status status =
-      scope.api.Patch(kube::kPod, scope.cluster.ns, kube::NameOf(pod), patch).status();
-  return status.ok() ? Done() : ApiError(status);
-}
-
 }  // namespace
 
 Outcome KeepImport(Scope& scope) {
@@ -204,7 +177,7 @@ Outcome KeepImport(Scope& scope) {
     return DeleteJob(scope, *job);
   }
   // A running import keeps its settings and its image, because a new one may not be able to resume.
-  if (const kube::Object pod = ImportingPod(scope, *job)) return PassStepOn(scope, spec.step, *pod);
+  if (const kube::Object pod = ImportingPod(scope, *job)) return PassStepOn(scope, *pod);
   // Otherwise a new image could pause the source days after a failed switch, while nobody watches.
   if (spec.step != api::Import::Step::kFollow && StateOfJob(scope, *job).Finished()) return Done();
   return may_start ? DeleteOutdatedImport(scope, spec, *job) : Done();

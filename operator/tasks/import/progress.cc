@@ -10,6 +10,7 @@
 #include "operator/resources/backup.h"
 #include "operator/resources/metrics_text.h"
 #include "operator/resources/names.h"
+#include "operator/tasks/import/steps.h"
 #include "operator/tasks/jobs.h"
 #include "operator/tasks/nodes.h"
 #include "operator/tasks/pods.h"
@@ -36,12 +37,12 @@ constexpr ImportPhase kImportPhases[] = {
     {"checking", "Checking", "the Job is checking the snapshot", true},
     {"loading", "Loading", "the Job is loading the snapshot", true},
     {"following", "Following", "the Job is applying the source's writes"},
-    {"caught-up", "CaughtUp",
-     "set spec.import.step to Prepare when you are ready for the cutover. After a failed cutover, "
-     "the Job's log has the cause"},
+    {"caught-up", "CaughtUp", "set spec.import.step to Prepare when you are ready for the cutover"},
     {"comparing", "Comparing", "the Job is comparing all keys while writes continue"},
     {"prepared", "Prepared",
-     "stop all workers, let them finish their jobs, and then set spec.import.step to Switch"},
+     "stop all workers, let them finish their jobs, and then set spec.import.step to Switch. "
+     "The Job's log says how long writes will stop, and whether you must stop all other writers "
+     "too"},
     {"pausing", "Pausing",
      "waiting for the source's writes to stop; if this takes long, read the Job's log"},
     {"clients-may-move", "ClientsMayMove",
@@ -57,11 +58,6 @@ kube::Json InPhase(const char* phase, const std::string& message) {
   return {{"phase", phase}, {"message", message}};
 }
 
-bool HasCutoverStarted(const kube::Json& pod) {
-  const std::string word = kube::AnnotationOf(pod, resources::kImportStepAnnotation);
-  return !word.empty() && word != "prepare";
-}
-
 kube::Json ProgressIn(std::string_view metrics, const kube::Json& pod) {
   for (const ImportPhase& phase : kImportPhases) {
     if (ImportFigure(metrics, fmt::format("phase{{phase=\"{}\"}}", phase.label)) != 1) continue;
@@ -72,12 +68,6 @@ kube::Json ProgressIn(std::string_view metrics, const kube::Json& pod) {
     add("lagBytes", ImportFigure(metrics, "lag_bytes"));
     add("lagSeconds", ImportFigure(metrics, "lag_seconds"));
     add("secondsLeft", ImportFigure(metrics, "remaining_seconds"));
-    if (std::string_view(phase.name) == "CaughtUp" &&
-        ImportFigure(metrics, "phase{phase=\"prepared\"}") < 0) {
-      progress["message"] =
-          "this Job's release lacks the step Prepare: stop all workers, and then set "
-          "spec.import.step to Switch";
-    }
     if (phase.has_percent) add("percent", 100 * ImportFigure(metrics, "progress_ratio"));
     return progress;
   }
@@ -94,8 +84,9 @@ kube::Json AskImporter(Scope& scope, const api::Import& spec, const kube::Json& 
   Memory& memory = scope.memory;
   if (scope.now >= memory.next_import_look) {
     const bool follows = spec.step == api::Import::Step::kFollow;
-    memory.import_progress =
-        ProgressIn(scope.database.Metrics(AdminAddress(pod)).value_or(""), pod);
+    const std::string metrics = scope.database.Metrics(AdminAddress(pod)).value_or("");
+    memory.import_progress = ProgressIn(metrics, pod);
+    memory.import_lacks_prepare = ImportFigure(metrics, "phase{phase=\"prepared\"}") < 0;
     memory.next_import_look = scope.now + (follows ? kBetweenImportLooks : kBetweenLooksInSwitch);
   }
   return memory.import_progress;
@@ -139,7 +130,8 @@ kube::Json ProgressOfImport(Scope& scope, const api::Import& spec, const kube::J
   }
   if (pod != nullptr) return AskImporter(scope, spec, *pod);
   if (state.phase == JobState::Phase::kFailed) {
-    const bool switches = spec.step == api::Import::Step::kSwitch;
+    const bool switches =
+        spec.step == api::Import::Step::kPrepare || spec.step == api::Import::Step::kSwitch;
     return InPhase(
         "Failed",
         state.trouble + (switches ? "; before another try, set spec.import.step to Follow" : ""));
@@ -178,14 +170,16 @@ Outcome ReadImport(Scope& scope) {
   kube::Object job = scope.store.Get(kube::kJob, cluster.ns, resources::ImportName(cluster));
   if (job != nullptr && !ServesRequest(*job, resources::ImportRequest(spec))) job = nullptr;
   const kube::Object pod = job == nullptr ? nullptr : ImportingPod(scope, *job);
-  if (pod == nullptr) scope.memory.next_import_look = {};
+  if (pod == nullptr || kube::NameOf(*pod) != kube::TextAt(before, "/pod")) {
+    scope.memory.next_import_look = {};
+  }
 
   kube::Json status = ProgressOfImport(scope, spec, before, job, pod);
   const std::string phase = kube::TextAt(status, "/phase");
   status["from"] = spec.from;
   if (!spec.databases.empty()) status["databases"] = spec.databases;
   if (pod != nullptr) status["pod"] = kube::NameOf(*pod);
-  if (pod != nullptr && HasCutoverStarted(*pod)) status["cutoverStarted"] = true;
+  DescribeStep(scope, before, pod, &status);
   const bool released = kube::At<bool>(before, "/clientsMayMove", false);
   if (released) status["pod"] = kube::TextAt(before, "/pod");
   if (released || phase == "ClientsMayMove" || phase == "Switched") status["clientsMayMove"] = true;
