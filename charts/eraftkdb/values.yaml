@@ -194,6 +194,7 @@ import:
   # sourceCertificateSecretName: client  # with tls.crt and tls.key, if the source requires a client certificate
   # targetCertificateSecretName: client  # the same for this cluster
   # Follow; then Prepare, and stop the workers; then Switch, which pauses the source's writes; then Done, once all clients have moved.
+  # Before the cutover, Abandon stops the migration and deletes its data.
   step: Follow
   # restart: true  # empty an unfinished import, and start again
   # maxSpool: 4Gi

@@ -109,6 +109,12 @@ spec:
                 has(oldSelf.status.__import__.cutoverStarted) && oldSelf.status.__import__.phase == 'Unknown')
               fieldPath: .spec.import.step
               message: "clients may not move yet: set Prepare and then Switch, wait until status.import.phase is ClientsMayMove, move the clients, and then set Done"
+            - rule: >-
+                self.spec.__import__.step != 'Abandon' || oldSelf.spec.__import__.step == 'Abandon' ||
+                !has(oldSelf.status.__import__) ||
+                !(has(oldSelf.status.__import__.clientsMayMove) || has(oldSelf.status.__import__.cutoverStarted))
+              fieldPath: .spec.import.step
+              message: "the cutover has started, so clients may have moved, and the data stays: finish the cutover, or empty `from` to stop the Job"
           properties:
             apiVersion:
               type: string
@@ -984,8 +990,9 @@ spec:
                       description: >-
                         Step of the live migration. Follow copies the data and all new writes. Prepare compares the data, so that
                         you can stop the workers. Switch pauses the source's writes for the cutover. Done confirms that all clients have moved.
+                        Abandon stops a migration before its cutover, deletes everything in its target databases, and ends its expiry pause.
                       type: string
-                      enum: [Follow, Prepare, Switch, Done]
+                      enum: [Follow, Prepare, Switch, Done, Abandon]
                       default: Follow
                     restart:
                       description: If true, deletes the data of an unfinished import and starts again. Other data is never deleted.
@@ -1260,7 +1267,8 @@ spec:
                     phase:
                       description: >-
                         Phase of the live migration. The order is Pending, Connecting, Receiving, Checking, Loading, Following,
-                        CaughtUp, Comparing, Prepared, Pausing, ClientsMayMove, Switched. The other values are Failed, Skipped and Unknown.
+                        CaughtUp, Comparing, Prepared, Pausing, ClientsMayMove, Switched. The other values are Failed, Skipped,
+                        Abandoning, Abandoned and Unknown.
                       type: string
                     message:
                       description: The current activity of the import, or your next step.

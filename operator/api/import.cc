@@ -9,7 +9,7 @@ bool Import::IsDescribedBy(const kube::Json& status) const {
 }
 
 const char* NameOfStep(Import::Step step) {
-  constexpr const char* kNames[] = {"Follow", "Prepare", "Switch", "Done"};
+  constexpr const char* kNames[] = {"Follow", "Prepare", "Switch", "Done", "Abandon"};
   return kNames[static_cast<int>(step)];
 }
 
@@ -32,7 +32,7 @@ std::optional<Import> ParseImport(const kube::Json& spec) {
     parsed.databases = std::to_string(kube::At<int64_t>(spec, "/databases", 0));
   }
   using enum Import::Step;
-  for (const Import::Step step : {kPrepare, kSwitch, kDone}) {
+  for (const Import::Step step : {kPrepare, kSwitch, kDone, kAbandon}) {
     if (TextAt(spec, "/step") == NameOfStep(step)) parsed.step = step;
   }
   return parsed;

@@ -10,7 +10,7 @@ namespace kdb::api {
 
 // Empty fields are not set.
 struct Import {
-  enum class Step { kFollow, kPrepare, kSwitch, kDone };
+  enum class Step { kFollow, kPrepare, kSwitch, kDone, kAbandon };
 
   std::string from;
   std::string user;

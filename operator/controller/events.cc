@@ -112,15 +112,25 @@ std::optional<Event> ImportEvent(const api::Cluster& cluster, const kube::Json& 
   return Event{phase == "Failed", "Import" + phase, message};
 }
 
-// Removing the source deletes the Job, and nothing else renews the source's pause.
+// Removing the source deletes only the Job, and nothing else renews the source's pause.
 std::optional<Event> AbandonedImportEvent(const api::Cluster& cluster) {
   const kube::Json& before = kube::PartAt(cluster.status, "/import");
   const std::string source = TextAt(before, "/from");
   const std::string phase = TextAt(before, "/phase");
-  if (!kube::At<bool>(before, "/clientsMayMove", false) || phase == "Switched" ||
-      phase == "Failed" || (cluster.live_import && cluster.live_import->IsDescribedBy(before))) {
+  if (phase.empty() || phase == "Switched" || phase == "Skipped" || phase == "Abandoned" ||
+      (cluster.live_import && cluster.live_import->IsDescribedBy(before))) {
     return std::nullopt;
   }
+  if (phase == "Pending" && TextAt(before, "/reason") == "UpgradeNeeded") return std::nullopt;
+  if (!kube::At<bool>(before, "/clientsMayMove", false)) {
+    return Event{
+        true, "ImportUnfinished",
+        "the import from " + source +
+            " has stopped, and may have left data and an expiry "
+            "pause. To remove them, set spec.import.from to that address, databases to \"" +
+            TextAt(before, "/databases") + "\" and step to Abandon"};
+  }
+  if (phase == "Failed") return std::nullopt;
   return Event{true, "ImportAbandoned",
                "clients were told to move, but spec.import no longer names that import from " +
                    source +

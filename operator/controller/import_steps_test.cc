@@ -1,10 +1,12 @@
 #include <gmock/gmock.h>
 
 #include "operator/controller/import_fixture_test.h"
+#include "pkg/shard/feature_versions.h"
 
 namespace kdb::controller {
 namespace {
 
+using ::testing::Contains;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 
@@ -136,6 +138,59 @@ TEST_F(ImportStepsTest, AnEarlierStepHidesNoCutover) {
     EXPECT_EQ(Word(), "switch");
     EXPECT_TRUE(CutoverStarted());
   }
+}
+
+TEST_F(ImportStepsTest, AbandonReplacesTheJobAndRunsOnce) {
+  servers_.meta_level = shard::kFinalized.meta;
+  RunUntilPrepared();
+  Change(R"({"import": {"step": "Abandon", "passwordSecretName": "gone"}})");
+  EXPECT_EQ(Phase(), "Abandoning");
+  EXPECT_THAT(Arguments(kube::kJob, kJob),
+              ElementsAre("import", "--abandon", "--to=my-proxy.shop.svc:6379"));
+  EXPECT_EQ(Login(), "my-connection/password");
+  RunPod();
+  Rounds(1);
+  End(true, "");
+  ASSERT_TRUE(api_.Delete(kube::kJob, "shop", kJob, {}).ok());
+  Rounds(2);
+  EXPECT_EQ(Phase(), "Abandoned");
+  EXPECT_FALSE(Has(kube::kJob, kJob));
+  Change(R"({"import": {"step": "Follow", "passwordSecretName": null}})");
+  EXPECT_THAT(Arguments(kube::kJob, kJob), Contains("--follow"));
+  EXPECT_THAT(Events(), ElementsAre());
+}
+
+TEST_F(ImportStepsTest, AbandonWaitsDuringACutoverAndDoesNothingAfterIt) {
+  servers_.meta_level = shard::kFinalized.meta;
+  RunUntilPrepared();
+  SetStep("Switch");
+  SetStep("Abandon");
+  for (const char* phase : {"pausing", "clients-may-move"}) Report(phase);
+  End(false, R"({"error": "a late SET"})");
+  Rounds(3);
+  EXPECT_EQ(Phase(), "Failed");
+  EXPECT_THAT(Arguments(kube::kJob, kJob), Contains("--follow"));
+}
+
+TEST_F(ImportStepsTest, RemovingAnUnfinishedImportSaysHowToAbandonIt) {
+  servers_.meta_level = shard::kFinalized.meta;
+  Start();
+  Change(R"({"import": {"from": "old", "databases": "0=2"}})");
+  Change(R"({"import": {"from": ""}})");
+  EXPECT_THAT(Events(), ElementsAre("Warning ImportUnfinished"));
+  Change(R"({"import": {"from": "old", "step": "Abandon"}})");
+  EXPECT_THAT(Arguments(kube::kJob, kJob),
+              ElementsAre("import", "--abandon", "--to=my-proxy.shop.svc:6379", "--db=0=2"));
+  FailWith(kJob, "cannot connect");
+  EXPECT_EQ(Phase(), "Failed");
+  EXPECT_THAT(Advice(), HasSubstr("cannot connect"));
+}
+
+TEST_F(ImportStepsTest, AbandonNeedsANewImage) {
+  RunImport();
+  SetStep("Abandon");
+  EXPECT_EQ(StatusText("/import/reason"), "UpgradeNeeded");
+  EXPECT_FALSE(Has(kube::kJob, kJob));
 }
 
 }  // namespace

@@ -293,13 +293,16 @@ void AddSecretFile(const std::string& name, const char* flag, const std::string&
   (*spec)["containers"][0]["args"].push_back(fmt::format("{}={}/{}", flag, dir, key));
 }
 
-void AddImportLogins(const api::Cluster& cluster, const api::Import& spec,
-                     const ImportTarget& target, Json* pod) {
+void AddSourceLogin(const api::Import& spec, Json* pod) {
   AddVariable("KDB_FROM_USER", spec.user, pod);
   AddPassword("KDB_FROM_PASSWORD", spec.password_secret, spec.password_key, pod);
   AddSecretFile("source-ca", "--from-cacert", spec.ca_secret, "ca.crt", pod);
   AddSecretFile("source-cert", "--from-cert", spec.source_certificate_secret, "tls.crt", pod);
   AddSecretFile("source-key", "--from-key", spec.source_certificate_secret, "tls.key", pod);
+}
+
+void AddTargetLogin(const api::Cluster& cluster, const api::Import& spec,
+                    const ImportTarget& target, Json* pod) {
   const std::string connection = ConnectionName(cluster);
   AddPassword("KDB_PASSWORD", target.password_secret, target.password_key, pod);
   if (!target.tls) return;
@@ -307,6 +310,21 @@ void AddImportLogins(const api::Cluster& cluster, const api::Import& spec,
   if (target.has_ca) AddSecretFile("target-ca", "--cacert", connection, "ca.crt", pod);
   AddSecretFile("target-cert", "--cert", spec.target_certificate_secret, "tls.crt", pod);
   AddSecretFile("target-key", "--key", spec.target_certificate_secret, "tls.key", pod);
+}
+
+Desired OwnedImportJob(const api::Cluster& cluster, const std::string& request, Json job) {
+  const Json& pod = job["spec"]["template"];
+  job["metadata"]["annotations"][kJobStampAnnotation] = fmt::format("{:08x}", Crc32c(pod.dump()));
+  job["metadata"]["annotations"][kRequestAnnotation] = request;
+  // A failed Job must stay, or the operator would start it again unasked.
+  job["spec"].erase("ttlSecondsAfterFinished");
+  job["spec"]["backoffLimit"] = kImportRetries;
+  // These need a person: the data differs, the import cannot resume, or the source got a late
+  // write.
+  const Json codes{{"containerName", kBackupContainer}, {"operator", "In"}, {"values", {2, 3, 4}}};
+  Json& rules = job["spec"]["podFailurePolicy"]["rules"];
+  rules.insert(rules.begin(), Json{{"action", "FailJob"}, {"onExitCodes", codes}});
+  return Owned(kube::kJob, cluster, ImportName(cluster), Json::object(), job);
 }
 
 }  // namespace
@@ -451,22 +469,29 @@ Desired ImportJob(const api::Cluster& cluster, const api::Import& spec,
   if (spec.restart) run.flags.emplace_back("--restart");
   Json job = JobTemplate(cluster, spec.pods, run);
   Json& pod = job["spec"]["template"];
-  AddImportLogins(cluster, spec, target, &pod["spec"]);
+  AddSourceLogin(spec, &pod["spec"]);
+  AddTargetLogin(cluster, spec, target, &pod["spec"]);
   Json step{{"path", "step"}};
   step["fieldRef"]["fieldPath"] = fmt::format("metadata.annotations['{}']", kImportStepAnnotation);
   AddVolume("kdb-import", kImportStepDir, true, {{"downwardAPI", {{"items", Json::array({step})}}}},
             &pod["spec"]);
-  job["metadata"]["annotations"][kJobStampAnnotation] = fmt::format("{:08x}", Crc32c(pod.dump()));
-  job["metadata"]["annotations"][kRequestAnnotation] = ImportRequest(spec);
-  // A failed Job must stay, or the operator would start it again unasked.
-  job["spec"].erase("ttlSecondsAfterFinished");
-  job["spec"]["backoffLimit"] = kImportRetries;
-  // These need a person: the data differs, the import cannot resume, or the source got a late
-  // write.
-  const Json codes{{"containerName", kBackupContainer}, {"operator", "In"}, {"values", {2, 3, 4}}};
-  Json& rules = job["spec"]["podFailurePolicy"]["rules"];
-  rules.insert(rules.begin(), Json{{"action", "FailJob"}, {"onExitCodes", codes}});
-  return Owned(kube::kJob, cluster, ImportName(cluster), Json::object(), job);
+  return OwnedImportJob(cluster, ImportRequest(spec), std::move(job));
+}
+
+std::string AbandonRequest(const api::Import& spec) { return ImportRequest(spec) + " --abandon"; }
+
+Desired AbandonJob(const api::Cluster& cluster, const api::Import& spec,
+                   const ImportTarget& target) {
+  Invocation run{.verb = "import",
+                 .flags = {"--abandon", fmt::format("--to={}:{}", target.host, kRedisPort)}};
+  if (!spec.databases.empty()) run.flags.push_back("--db=" + spec.databases);
+  api::BackupPods pods = spec.pods;
+  pods.scratch_size.clear();
+  Json job = JobTemplate(cluster, pods, run);
+  Json& pod = job["spec"]["template"]["spec"];
+  pod["containers"][0]["args"].erase(1);  // --report needs --follow
+  AddTargetLogin(cluster, spec, target, &pod);
+  return OwnedImportJob(cluster, AbandonRequest(spec), std::move(job));
 }
 
 }  // namespace kdb::resources

@@ -74,5 +74,10 @@ struct ImportTarget {
 std::string ImportRequest(const api::Import& spec);
 // The Job does not depend on `spec.step`.
 Desired ImportJob(const api::Cluster& cluster, const api::Import& spec, const ImportTarget& target);
+// The Job that deletes the data of that import, if the import is unfinished. It has the import's
+// name, so the two Jobs never exist together.
+std::string AbandonRequest(const api::Import& spec);
+Desired AbandonJob(const api::Cluster& cluster, const api::Import& spec,
+                   const ImportTarget& target);
 
 }  // namespace kdb::resources

@@ -99,11 +99,15 @@ Outcome FindImportLogin(Scope& scope, const api::Import& spec, resources::Import
 
 Outcome CheckImportSecrets(Scope& scope, const api::Import& spec) {
   const std::string field = "spec.import";
-  Outcome worst = CheckSecret(scope, spec.password_secret, field, {spec.password_key});
-  KeepWorse(CheckSecret(scope, spec.ca_secret, field, {"ca.crt"}), &worst);
-  for (const std::string& name : {spec.source_certificate_secret, spec.target_certificate_secret}) {
-    KeepWorse(CheckSecret(scope, name, field, {"tls.crt", "tls.key"}), &worst);
+  Outcome worst = Done();
+  if (!Abandons(spec, scope.import_status)) {  // the source's Secrets may be gone by then
+    worst = CheckSecret(scope, spec.password_secret, field, {spec.password_key});
+    KeepWorse(CheckSecret(scope, spec.ca_secret, field, {"ca.crt"}), &worst);
+    KeepWorse(CheckSecret(scope, spec.source_certificate_secret, field, {"tls.crt", "tls.key"}),
+              &worst);
   }
+  KeepWorse(CheckSecret(scope, spec.target_certificate_secret, field, {"tls.crt", "tls.key"}),
+            &worst);
   if (worst.done() && scope.pod_tls.client_certificates && TargetOfImport(scope, spec).tls &&
       spec.target_certificate_secret.empty()) {
     return Fail(
@@ -121,6 +125,19 @@ bool ImageImportsByScan(const Scope& scope) {
          });
 }
 
+// Returns the part of spec.import that needs release 0.9.0, or nothing.
+std::string NewerPartOfImport(const api::Import& spec) {
+  if (spec.step == api::Import::Step::kAbandon) return "step Abandon";
+  if (!spec.databases.empty()) return "databases";
+  return spec.skip ? "skip" : "";
+}
+
+resources::Desired WantedImportJob(const Scope& scope, const api::Import& spec,
+                                   const resources::ImportTarget& target) {
+  return Abandons(spec, scope.import_status) ? resources::AbandonJob(scope.cluster, spec, target)
+                                             : resources::ImportJob(scope.cluster, spec, target);
+}
+
 Outcome StartImport(Scope& scope, const api::Import& spec) {
   if (Outcome outcome = CheckImportSecrets(scope, spec); !outcome.done()) return outcome;
   const kube::Object proxies =
@@ -134,14 +151,15 @@ Outcome StartImport(Scope& scope, const api::Import& spec) {
     return Fail("UpgradeNeeded",
                 "spec.import needs release 0.8.0 or later: set a newer spec.image");
   }
-  if ((!spec.databases.empty() || spec.skip) && !ImageImportsByScan(scope)) {
-    return Fail("UpgradeNeeded",
-                fmt::format("spec.import.{} needs release 0.9.0 or later: set a newer spec.image",
-                            spec.databases.empty() ? "skip" : "databases"));
+  if (const std::string part = NewerPartOfImport(spec);
+      !part.empty() && !ImageImportsByScan(scope)) {
+    return Fail(
+        "UpgradeNeeded",
+        fmt::format("spec.import.{} needs release 0.9.0 or later: set a newer spec.image", part));
   }
   resources::ImportTarget target = TargetOfImport(scope, spec);
   if (Outcome login = FindImportLogin(scope, spec, &target); !login.done()) return login;
-  return CreateOnce(scope, resources::ImportJob(scope.cluster, spec, target));
+  return CreateOnce(scope, WantedImportJob(scope, spec, target));
 }
 
 Outcome DeleteOutdatedImport(Scope& scope, const api::Import& spec, const kube::Json& job) {
@@ -153,7 +171,7 @@ Outcome DeleteOutdatedImport(Scope& scope, const api::Import& spec, const kube::
     }
     return login;
   }
-  const resources::Desired wanted = resources::ImportJob(scope.cluster, spec, target);
+  const resources::Desired wanted = WantedImportJob(scope, spec, target);
   return IsOutdatedJob(job, wanted.object) ? DeleteJob(scope, job) : Done();
 }
 
@@ -165,17 +183,21 @@ Outcome KeepImport(Scope& scope) {
   if (!cluster.live_import) return job == nullptr ? Done() : DeleteJob(scope, *job);
   const api::Import& spec = *cluster.live_import;
   const bool may_start = spec.step != api::Import::Step::kDone && !cluster.hibernate &&
-                         !kube::At<bool>(scope.import_status, "/clientsMayMove", false);
+                         !kube::At<bool>(scope.import_status, "/clientsMayMove", false) &&
+                         kube::TextAt(scope.import_status, "/phase") != "Abandoned";
   if (job == nullptr) {
     Outcome outcome = may_start ? StartImport(scope, spec) : Done();
     if (!outcome.done()) scope.import_status["message"] = outcome.message;
     if (outcome.reason == "UpgradeNeeded") scope.import_status["reason"] = outcome.reason;
     return outcome;
   }
-  if (!ServesRequest(*job, resources::ImportRequest(spec)) ||
-      (cluster.hibernate && !StateOfJob(scope, *job).Finished())) {
+  const bool abandons = Abandons(spec, scope.import_status);
+  const std::string request =
+      abandons ? resources::AbandonRequest(spec) : resources::ImportRequest(spec);
+  if (!ServesRequest(*job, request) || (cluster.hibernate && !StateOfJob(scope, *job).Finished())) {
     return DeleteJob(scope, *job);
   }
+  if (abandons) return may_start ? DeleteOutdatedImport(scope, spec, *job) : Done();
   // A running import keeps its settings and its image, because a new one may not be able to resume.
   if (const kube::Object pod = ImportingPod(scope, *job)) return PassStepOn(scope, *pod);
   // Otherwise a new image could pause the source days after a failed switch, while nobody watches.

@@ -144,7 +144,29 @@ kube::Json ProgressOfImport(Scope& scope, const api::Import& spec, const kube::J
   return InPhase("Pending", state.trouble.empty() ? "waiting for the Job's pod" : state.trouble);
 }
 
+// `job` may be null, or still be the import's Job.
+kube::Json ProgressOfAbandoning(const Scope& scope, const api::Import& spec,
+                                const kube::Json& before, const kube::Object& job) {
+  const bool has_job = job != nullptr && ServesRequest(*job, resources::AbandonRequest(spec));
+  const JobState state = has_job ? StateOfJob(scope, *job) : JobState();
+  if (kube::TextAt(before, "/phase") == "Abandoned" || state.phase == JobState::Phase::kSucceeded ||
+      !state.report.is_null()) {
+    return InPhase("Abandoned",
+                   "no unfinished import is left, and spec.import may be removed. The Job's log "
+                   "says whether it deleted data");
+  }
+  if (state.phase == JobState::Phase::kFailed) return InPhase("Failed", state.trouble);
+  if (scope.cluster.hibernate) return InPhase("Abandoning", "spec.hibernate is true");
+  return InPhase("Abandoning",
+                 state.trouble.empty() ? "a Job deletes the import's data" : state.trouble);
+}
+
 }  // namespace
+
+bool Abandons(const api::Import& spec, const kube::Json& status) {
+  return spec.step == api::Import::Step::kAbandon && !status.contains("clientsMayMove") &&
+         !status.contains("cutoverStarted");
+}
 
 bool ServesRequest(const kube::Json& job, const std::string& request) {
   return !kube::IsDeleting(job) &&
@@ -167,8 +189,10 @@ Outcome ReadImport(Scope& scope) {
   const api::Import& spec = *cluster.live_import;
   kube::Json before = kube::PartAt(cluster.status, "/import");
   if (!spec.IsDescribedBy(before)) before = nullptr;
-  kube::Object job = scope.store.Get(kube::kJob, cluster.ns, resources::ImportName(cluster));
-  if (job != nullptr && !ServesRequest(*job, resources::ImportRequest(spec))) job = nullptr;
+  const kube::Object stored =
+      scope.store.Get(kube::kJob, cluster.ns, resources::ImportName(cluster));
+  const bool imports = stored != nullptr && ServesRequest(*stored, resources::ImportRequest(spec));
+  const kube::Object job = imports ? stored : nullptr;
   const kube::Object pod = job == nullptr ? nullptr : ImportingPod(scope, *job);
   if (pod == nullptr || kube::NameOf(*pod) != kube::TextAt(before, "/pod")) {
     scope.memory.next_import_look = {};
@@ -176,13 +200,14 @@ Outcome ReadImport(Scope& scope) {
 
   kube::Json status = ProgressOfImport(scope, spec, before, job, pod);
   const std::string phase = kube::TextAt(status, "/phase");
-  status["from"] = spec.from;
-  if (!spec.databases.empty()) status["databases"] = spec.databases;
   if (pod != nullptr) status["pod"] = kube::NameOf(*pod);
   DescribeStep(scope, before, pod, &status);
   const bool released = kube::At<bool>(before, "/clientsMayMove", false);
   if (released) status["pod"] = kube::TextAt(before, "/pod");
   if (released || phase == "ClientsMayMove" || phase == "Switched") status["clientsMayMove"] = true;
+  if (Abandons(spec, status)) status = ProgressOfAbandoning(scope, spec, before, stored);
+  status["from"] = spec.from;
+  if (!spec.databases.empty()) status["databases"] = spec.databases;
   scope.import_status = std::move(status);
   return pod == nullptr ? Done() : Deferred("Importing", "the phase is " + phase);
 }

@@ -7,6 +7,8 @@
 
 namespace kdb::tasks {
 
+// The step is Abandon, and no client can have moved. `status` is status.import.
+bool Abandons(const api::Import& spec, const kube::Json& status);
 // The Job has this kRequestAnnotation, and is not being deleted.
 bool ServesRequest(const kube::Json& job, const std::string& request);
 // Returns the Job's pod in which kdb-backup runs now, or null.
