@@ -68,7 +68,12 @@ func importFromRedis(e *env) {
 		}
 	}
 
+	// The block has Prepare and Switch. The writer is no worker, so it goes on until the pause.
 	page.follow(section, 1)
+	if _, err := page.try(`kubectl patch kdb my --dry-run=server --type=merge --patch='{"spec": {"import": {"step": "Abandon"}}}'`); err == nil ||
+		!strings.Contains(err.Error(), "clients may have moved") {
+		e.Fatalf("Abandon after the switch: %v", err)
+	}
 	e.kubectl("exec", "redis", "--container=writer", "--", "touch", "/tmp/move")
 	e.until(recovery, "the writer has left the source", func() string {
 		if last := e.kubectl("logs", "redis", "--container=writer", "--tail=1"); last != "moved\n" {
@@ -87,8 +92,37 @@ func importFromRedis(e *env) {
 	}
 	e.Log(e.kubectl("exec", "my-meta-0", "--", "kdb-backup", "compare", "--from=redis:6379", "--from-password="+redisPassword,
 		"--to=my-proxy:6379", "--to-password="+e.password()))
+
+	importOneDatabase(e, page, section)
+	if size := client.DBSize(e.ctx); size.Val() != importedKeys+1 {
+		e.Errorf("the second migration has changed database 0: %s", size)
+	}
 	e.upgradeChart("--reuse-values", "--set=import.from=")
 	e.kubectl("wait", "job/my-import", "--for=delete", "--timeout=2m")
+}
+
+// importOneDatabase moves database 1 of the same source into database 2. It abandons the first try.
+func importOneDatabase(e *env, page *reader, section string) {
+	const keys = 100
+	e.askRedis("flushall") // the Job does not pause a source that has keys in other databases
+	e.askRedis("-n", "1", "debug", "populate", fmt.Sprint(keys))
+	step := func(name, phase string) {
+		e.upgradeChart("--reuse-values", "--set=import.databases=1=2,import.step="+name)
+		e.kubectl("wait", "kdb/my", "--for=jsonpath={.status.import.phase}="+phase, "--timeout="+recovery.String())
+	}
+	step("Follow", "CaughtUp")
+	step("Abandon", "Abandoned")
+	e.Log(e.kubectl("logs", "job/my-import"))
+	client := e.connectTo(2)
+	if size := client.DBSize(e.ctx); size.Err() != nil || size.Val() != 0 {
+		e.Fatalf("the abandoned migration has left keys: %s", size)
+	}
+	step("Follow", "CaughtUp")
+	page.follow(section, 1, 2)
+	e.Log(e.kubectl("logs", "job/my-import"))
+	if size := client.DBSize(e.ctx); size.Val() != keys {
+		e.Errorf("database 2 should have %d keys: %s", keys, size)
+	}
 }
 
 // startRedis runs Debian's Redis, so that it needs no other image than the one that `make image` starts from.
