@@ -1,4 +1,4 @@
-# supported values: "Refuse", "Evict"
+# supported values: "Refuse", "EvictAny", "EvictVolatile", "Evict"
 apiVersion: kdb.eraft.io/v1alpha1
 kind: KDBCluster
 metadata: {name: refused}
