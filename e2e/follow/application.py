@@ -41,7 +41,7 @@ COUNTS = [
 
 
 class Application:
-    """Writes in a thread until leave(). For a primary of a Redis Cluster, all keys begin with `tag`."""
+    """Writes in a thread until leave() or stop(). For a primary of a Redis Cluster, all keys begin with `tag`."""
 
     def __init__(self, stage: Stage, source: Server, tag: str = "") -> None:
         self.stage, self.source, self.tag = stage, source, tag
@@ -62,6 +62,11 @@ class Application:
         self._disconnect()
         self.result.result()
         wait_for("the end of the connection", lambda: b"name=application" not in self.source.run("CLIENT", "LIST"), 30)
+
+    def stop(self) -> None:
+        """Call it while the source is not paused. Returns when the last write has its reply."""
+        self.leaving.set()
+        self.result.result()
 
     def check_counters(self) -> None:
         found = self.stage.ours.run("MGET", *self.counts)

@@ -5,10 +5,10 @@ After the switch, `compare` finds no difference, and each counter equals the inc
 
 import pathlib
 import re
-import time
 
 from e2e.features.replication import SOURCES
 from e2e.follow.application import Application
+from e2e.follow.faults import Faults
 from e2e.follow.stage import PRIMARY_TAGS, staged
 from e2e.follow.tool import MAY_MOVE, NEEDS_RESTART, WAIT_S
 from e2e.harness import run
@@ -20,9 +20,10 @@ OFFSET_KEYS = 16
 FOLLOWS = re.compile("caught up;|following:|resuming an earlier import")
 
 
-class Round:
+class Round(Faults):
     def __init__(self, stage, sources):
-        self.stage, self.test, self.cluster, self.source = stage, stage.test, stage.cluster, sources[0]
+        super().__init__(stage)
+        self.source = sources[0]
         self.applications = []
         for source, tag in zip(sources, PRIMARY_TAGS if len(sources) > 1 else [""]):
             source.repeat(self.test.args.keys, f"'set', '{tag}user:' .. n, n")
@@ -49,27 +50,10 @@ class Round:
             self.start("--restart")
             self.test.add(restarted=1)
 
-    def kill_server(self, name):
-        self.cluster.wait_restarted(self.cluster.kill([name]))
-        self.cluster.wait_ready()
-
-    def kill_proxy(self):
-        self.kill_server("proxy-0")
-
-    def kill_leader(self):
-        self.kill_server(self.cluster.leader(self.test.random.choice((1, 2)))["name"])
-
     def move(self):
         """Moves counters, and a key with the tool's offset, to one group and then to the other."""
         keys = [*sorted(self.stage.ours.run("KEYS", "__kdb-import__*"))[:1], *(f"count:{n}" for n in range(8))]
-        for group in self.test.random.sample("12", 2):
-            self.cluster.ctl_until_done("shard", "move", group, ",".join({str(slot_of(key)) for key in keys}))
-
-    def strike(self, fault, within_s):
-        time.sleep(self.test.random.uniform(0, within_s))
-        self.test.say(fault.__name__)
-        fault()
-        self.test.add(**{fault.__name__: 1})
+        self.move_slots(map(slot_of, keys))
 
     def play(self):
         faults = [self.kill_tool, self.kill_proxy, self.kill_leader, self.move]

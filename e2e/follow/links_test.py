@@ -12,13 +12,6 @@ from e2e.harness.two_groups import expect
 RIGHTS = "~* +@read +@connection +info +time +psync +replconf +function|list +cluster|slots +cluster|nodes"
 
 
-def replica_of(stage, primary):
-    replica = stage.source()
-    replica.do(f"REPLICAOF 127.0.0.1 {primary.port}")
-    wait_for("the replica", lambda: info(replica, "replication")["master_link_status"] == "up", 30)
-    return replica
-
-
 def tls_and_users(plain):
     cluster = plain.stack.enter_context(SecureCluster(plain.test, "secure", tls="off", proxies=2))
     stage, certs, port = Stage(plain.test, cluster), cluster.certs / "clients", free_ports(1)
@@ -34,7 +27,8 @@ def tls_and_users(plain):
         tool = stage.caught_up(url, "--from-cacert", cluster.ca, "--cacert", cluster.ca, "--user", "loader", KDB_PASSWORD="other")
         source.repeat(2000, "'append', n, 'x'")
         stage.finish(source, tool)
-        expect("the source's denials", source.run("ACL", "LOG"), [])
+        denied = [entry[entry.index(b"object") + 1] for entry in source.run("ACL", "LOG")]
+        expect("the source's denials, but for the look at its settings", [name for name in denied if name != b"config|get"], [])
         expect("the password in the output", "s3cret" in tool.output(), False)
 
 
@@ -58,7 +52,7 @@ def broken_link(stage):
 def source_fails_over(stage):
     """First by plan, and then because the new primary ends."""
     first = stage.source()
-    second = replica_of(stage, first)
+    second = stage.replica_of(first)
     tool = stage.caught_up(second)
     first.do(f"INCR near; INCR far; FAILOVER TO 127.0.0.1 {second.port}")
     wait_for("the fail-over", lambda: info(first, "replication").get("master_link_status") == "up", 30)
@@ -76,7 +70,7 @@ def source_fails_over(stage):
 
 def fail_over_loses_a_write(stage):
     first = stage.source()
-    second = replica_of(stage, first)
+    second = stage.replica_of(first)
     tool = stage.caught_up(first)
     second.do("REPLICAOF NO ONE")
     first.do("INCR lost")
@@ -88,7 +82,7 @@ def fail_over_loses_a_write(stage):
 
 def two_primaries(stage):
     first = stage.source()
-    second = replica_of(stage, first)
+    second = stage.replica_of(first)
     tool = stage.caught_up(first)
     second.do("REPLICAOF NO ONE; INCR other")
     tool.enter("switch")

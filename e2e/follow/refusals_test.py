@@ -1,8 +1,9 @@
 """Bad input ends the tool with a message that names the key or the cause, and the way on."""
 
 from e2e.features.replication import apply, info
+from e2e.follow.providers import restricted, without_commands
 from e2e.follow.stage import run_scenes
-from e2e.follow.tool import NEEDS_RESTART, STOPPED
+from e2e.follow.tool import NEEDS_RESTART, SCANS, STOPPED
 from e2e.harness.cluster import free_ports
 from e2e.harness.two_groups import expect
 
@@ -16,17 +17,22 @@ def expect_untouched(stage):
 
 def source_refuses(stage):
     source = stage.source()
-    source.do("ACL SETUSER reader on >secret ~* +@all -psync; CONFIG SET requirepass secret")
+    source.do("CONFIG SET requirepass secret")
     stage.follow(source).ends(STOPPED, "NOAUTH", "--from-password")
     output = stage.follow(f"redis://:mistyped@127.0.0.1:{source.port}").ends(STOPPED, "WRONGPASS")
     expect("the password in the output", "mistyped" in output, False)
-    stage.follow(f"redis://reader:secret@127.0.0.1:{source.port}").ends(STOPPED, "PSYNC", "+psync")
-    conf = stage.path("redis.conf")
-    conf.write_text('rename-command PSYNC ""\n')
-    stage.follow(stage.source(include=conf)).ends(STOPPED, "PSYNC", "RDB file")
     nobody = f"127.0.0.1:{free_ports(1)}"
     stage.follow(nobody).ends(STOPPED, nobody)
     expect_untouched(stage)
+
+
+def source_refuses_psync(stage):
+    """The tool says so, and copies by SCAN. scan_test.py has more."""
+    forbidding, renaming = stage.source(), without_commands(stage)
+    for source, url, words in ((forbidding, restricted("-psync", forbidding), "+psync"), (renaming, renaming, "PSYNC")):
+        stage.empty()
+        source.do("SET a 1")
+        stage.finish(source, stage.caught_up(url).prints(words).prints(SCANS))
 
 
 def source_is_the_target(stage):
@@ -109,4 +115,5 @@ def resharding(stage):
     stage.finish(taker, stage.follow(taker, "--restart"))
 
 
-run_scenes([source_refuses, source_is_the_target, target_has_data, bad_snapshot, bad_writes, large_write, full_spool, resharding])
+run_scenes([source_refuses, source_refuses_psync, source_is_the_target, target_has_data, bad_snapshot, bad_writes, large_write, full_spool,
+            resharding])

@@ -12,10 +12,10 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 from e2e.features.redis_cluster import redis_cluster
-from e2e.features.replication import PRIMARY, apply, finish_tool, start_compare
+from e2e.features.replication import PRIMARY, apply, finish_tool, info, start_compare
 from e2e.follow.tool import Tool
 from e2e.harness import Test, play_all, run
-from e2e.harness.cluster import Cluster
+from e2e.harness.cluster import Cluster, wait_for
 from e2e.harness.redis_client import Client
 from e2e.harness.redis_server import RedisServer, redis_8
 from e2e.harness.two_groups import expect, two_groups
@@ -68,11 +68,17 @@ class Stage:
         self.stack.callback(server.close)
         return server
 
-    def source(self, program: pathlib.Path | None = None, **settings: object) -> Server:
+    def source(self, program: pathlib.Path | None = None, port: int | None = None, **settings: object) -> Server:
         named = {name.replace("_", "-"): value for name, value in settings.items()}
-        redis = self.stack.enter_context(RedisServer(program or redis_8(), self.path("redis"), {**PRIMARY, **named}))
+        redis = self.stack.enter_context(RedisServer(program or redis_8(), self.path("redis"), {**PRIMARY, **named}, port))
         self.stack.callback(redis.process.kill)  # a shutdown would wait for replicas
         return self.connect(redis.port)
+
+    def replica_of(self, primary: Server) -> Server:
+        replica = self.source()
+        replica.do(f"REPLICAOF 127.0.0.1 {primary.port}")
+        wait_for("the replica", lambda: info(replica, "replication")["master_link_status"] == "up", 30)
+        return replica
 
     def primaries(self) -> list[Server]:
         """Starts a Redis Cluster."""
@@ -95,6 +101,10 @@ class Stage:
         mark = b"%d" % next(self.numbers)
         apply(source, [("SET", "{near}mark", mark), ("SET", "{far}mark", mark)])
         tool.until("the marks", lambda: self.ours.run("MGET", "{near}mark", "{far}mark") == [mark, mark])
+
+    def databases(self) -> list[str]:
+        """Returns the target's databases that have keys, such as db0."""
+        return list(info(self.ours, "keyspace"))
 
     def holds_expiry(self) -> bool:
         return int(self.ours.run("CONFIG", "GET", "expiry-hold")[1]) > 0

@@ -14,7 +14,7 @@ from e2e.harness import procfs
 from e2e.harness.cluster import Failure, die_with_parent, wait_for
 
 SWITCHED, STOPPED, DIFFERENT, NEEDS_RESTART, LATE_WRITE = range(5)  # its exit codes
-MAY_MOVE = "clients may move to"
+SCANS, PAUSED, MAY_MOVE = "copying by SCAN", "paused the source", "clients may move to"
 WAIT_S = 180
 
 
@@ -57,6 +57,11 @@ class Tool:
         if self.process.returncode != code or absent:
             raise Failure(f"the tool ended with {self.process.returncode}; expected {code} and {absent}:\n{self.output()[-2000:]}")
         return self.output()
+
+    def prepare(self) -> None:
+        times = self.output().count("prepared;") + 1
+        self.enter("prepare")
+        self.prints("prepared;", times)
 
     def switch(self) -> float:
         """Returns the seconds from the pause until clients could move."""
