@@ -4,6 +4,7 @@ The programs find these in their environment:
 
   PRODUCER_URL, WORKER_URL  the same database, usually at two proxies
   JOURNAL                   a file. They append "sent N" when job N is acknowledged, and "ran N" when it has run
+  JOB_S                     optional, for Sidekiq, Celery and BullMQ. A job appends "began N", and then takes this many seconds
 
 The producer reads job numbers from standard input, one a line. After the last one it checks the framework's own state, and ends.
 """
@@ -66,7 +67,7 @@ class Journal:
         self.path = path
         self.lock = threading.Lock()
         self.offset = 0
-        self.counts: dict[str, collections.Counter[int]] = {"sent": collections.Counter(), "ran": collections.Counter()}
+        self.counts: dict[str, collections.Counter[int]] = {verb: collections.Counter() for verb in ("sent", "began", "ran")}
         path.touch()
 
     def jobs(self, verb: str) -> collections.Counter[int]:

@@ -9,6 +9,7 @@ const Redis = require('ioredis');
 
 const WAIT_MS = 60000;
 const CONCURRENCY = Number(process.env.CONCURRENCY); // of both programs, if it is set
+const { JOB_S } = process.env;
 
 function journal(verb, number) {
   fs.appendFileSync(process.env.JOURNAL, `${verb} ${number}\n`);
@@ -28,6 +29,10 @@ async function perform(job) {
   if (job.name === 'sum') return Object.values(await job.getChildrenValues()).reduce((a, b) => a + b);
   if (job.name === 'square') return job.data.number ** 2;
   if (job.data.number % 10 === 1 && job.attemptsMade === 0) throw new Error('the first attempt fails');
+  if (JOB_S !== undefined) {
+    journal('began', job.data.number);
+    await new Promise((resolve) => setTimeout(resolve, 1000 * JOB_S));
+  }
   journal('ran', job.data.number);
   return 2 * job.data.number;
 }

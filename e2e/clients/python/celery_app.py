@@ -31,6 +31,9 @@ def double(task, number):
         # A raised Retry is stored after the second attempt is sent, so it could overwrite that attempt's SUCCESS.
         task.retry(countdown=0, throw=False)
         raise celery.exceptions.Ignore()
+    if "JOB_S" in os.environ:
+        journal("began", number)
+        time.sleep(float(os.environ["JOB_S"]))
     journal("ran", number)
     return 2 * number
 

@@ -15,6 +15,10 @@ class PlainJob
   include Sidekiq::Job
 
   def perform(number)
+    if ENV.key?("JOB_S")
+      journal("began", number)
+      sleep Float(ENV["JOB_S"])
+    end
     journal("ran", number)
   end
 end
