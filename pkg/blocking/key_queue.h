@@ -52,8 +52,8 @@ class KeyQueue {
     kReaders,   // one client's try says nothing about the others, so a signal wakes them all
   };
   struct Entry {
-    Contender* client;
-    uint64_t signals;  // of the queue, when the client's last try began
+    Contender* client = nullptr;
+    uint64_t signals = 0;  // of the queue, when the client's last try began
     bool asleep = true;
   };
   // Valid until Leave.

@@ -37,9 +37,9 @@ struct Queue {
 
 // A client's seat in the queue of one of its keys.
 struct Place {
-  Queue* queue;
+  Queue* queue = nullptr;
   KeyQueue::Seat seat;
-  size_t key;  // its number in the request
+  size_t key = 0;  // its number in the request
 
   KeyQueue& state() const { return queue->state; }
 };

@@ -225,7 +225,8 @@ void Waiters::OnReply(const TryRef& attempt, routing::Reply reply) {
         break;
     }
   }
-  if (!KDB_MUTANT(late_element_dropped)) PutBack(*attempt->request, reply.bytes);
+  const bool drops = KDB_MUTANT(late_element_dropped);
+  if (!drops) PutBack(*attempt->request, reply.bytes);
 }
 
 // Nothing was executed, so the client keeps trying.

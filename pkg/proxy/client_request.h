@@ -30,7 +30,7 @@ struct ClientRequest {
   // Other proxies read these values.
   enum class Verb : uint8_t { kList = 1, kKill = 2, kUnblock = 3, kUnblockWithError = 4 };
 
-  Verb verb;
+  Verb verb = Verb::kList;
   ClientFilter filter;  // to unblock, it has one id and nothing else
 };
 

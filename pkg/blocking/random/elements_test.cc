@@ -53,7 +53,7 @@ class ElementsRun {
  private:
   struct Waiting {
     Words keys;
-    Duration since;
+    Duration since{};
   };
 
   std::vector<ProxyShape> DrawProxies() {

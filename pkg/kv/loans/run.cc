@@ -100,6 +100,7 @@ class RunExecutor {
   }
   exec::ExpiryHold SharedHoldAt(int64_t now_ms) const;
   bool HidesHeldKey(int64_t newest_hidden_ms, int64_t now_ms) const;
+  exec::Environment EnvironmentOfOps(exec::Borrowing* borrowing, int64_t* newest_hidden_ms);
   absl::Status RunOps(wire::Batch& batch, wire::BatchReplyBuilder& results);
   int64_t TimeOfOps() const;
   bool LacksRoom(const wire::Op& op) const;
@@ -255,6 +256,30 @@ bool RunExecutor::HidesHeldKey(int64_t newest_hidden_ms, int64_t now_ms) const {
   });
 }
 
+exec::Environment RunExecutor::EnvironmentOfOps(exec::Borrowing* borrowing,
+                                                int64_t* newest_hidden_ms) {
+  return {.reader = overlay_,
+          .writer = &overlay_,
+          .hash_seed = entry_.hash_seed,
+          .owned = slots_.ownership().owned,
+          .lent = locks_.others().lent | *ToSlotSet(run_.barred),
+          .locked = &locks_.others().locked,
+          .limited = limited_,
+          .borrowing = borrowing,
+          .counts = slots_,
+          .limits = parts_.rules.limits,
+          .max_op_bytes = entry_.max_op_bytes,
+          .now_ms = now_ms_,
+          .calendar = entry_.calendar,
+          .rev = &rev_,
+          .level = entry_.level,
+          .newest_hidden_ms = newest_hidden_ms,
+          .expiries = &expiries_,
+          .outbox = &parts_.outbox,
+          .scripts = &parts_.scripts,
+          .subscribers = entry_.subscribers};
+}
+
 // After an op that is not executed, later ops wait for it. With loans of slots, these are the ops
 // that may share a slot with it, as in a session. That rule would spread to most ops of a large
 // batch, so with loans of keys only the ops of its client wait.
@@ -269,26 +294,7 @@ absl::Status RunExecutor::RunOps(wire::Batch& batch, wire::BatchReplyBuilder& re
   auto new_generation = [this](shard::Slot slot) { return NewGeneration(slot); };
   if (by_keys()) borrowing.new_generation.emplace(new_generation);
   int64_t newest_hidden_ms = 0;
-  exec::Environment env{.reader = overlay_,
-                        .writer = &overlay_,
-                        .hash_seed = entry_.hash_seed,
-                        .owned = slots_.ownership().owned,
-                        .lent = locks_.others().lent | *ToSlotSet(run_.barred),
-                        .locked = &locks_.others().locked,
-                        .limited = limited_,
-                        .borrowing = &borrowing,
-                        .counts = slots_,
-                        .limits = parts_.rules.limits,
-                        .max_op_bytes = entry_.max_op_bytes,
-                        .now_ms = now_ms_,
-                        .calendar = entry_.calendar,
-                        .rev = &rev_,
-                        .level = entry_.level,
-                        .newest_hidden_ms = &newest_hidden_ms,
-                        .expiries = &expiries_,
-                        .outbox = &parts_.outbox,
-                        .scripts = &parts_.scripts,
-                        .subscribers = entry_.subscribers};
+  exec::Environment env = EnvironmentOfOps(&borrowing, &newest_hidden_ms);
   RefusedSlots refused;
   ResultCounts counts = {};
   OpRunner runner(slots_.ownership(), env, counts,

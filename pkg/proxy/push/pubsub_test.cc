@@ -81,13 +81,13 @@ TEST_F(PubsubTest, SubscriptionsMayBeQueued) {
       }
     }
     const std::string three = version == 3 ? ">3\r\n" : "*3\r\n";
-    const std::string expected =
-        "+OK\r\n+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n*6\r\n" + three +
-        "$9\r\nsubscribe\r\n$1\r\na\r\n:1\r\n" + three +
-        "$9\r\nsubscribe\r\n$1\r\nb\r\n:2\r\n$-1\r\n" + three +
-        "$11\r\nunsubscribe\r\n$1\r\nb\r\n:1\r\n" +
-        "-ERR SSUBSCRIBE isn't allowed for a DENY BLOCKING client\r\n" + "*2\r\n$1\r\na\r\n:1\r\n" +
-        (version == 3 ? "+PONG\r\n" : "*2\r\n$4\r\npong\r\n$0\r\n\r\n");
+    const std::string expected = fmt::format(
+        "+OK\r\n+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n*6\r\n"
+        "{0}$9\r\nsubscribe\r\n$1\r\na\r\n:1\r\n"
+        "{0}$9\r\nsubscribe\r\n$1\r\nb\r\n:2\r\n$-1\r\n"
+        "{0}$11\r\nunsubscribe\r\n$1\r\nb\r\n:1\r\n"
+        "-ERR SSUBSCRIBE isn't allowed for a DENY BLOCKING client\r\n*2\r\n$1\r\na\r\n:1\r\n{1}",
+        three, version == 3 ? "+PONG\r\n" : "*2\r\n$4\r\npong\r\n$0\r\n\r\n");
     c.Send(
         "MULTI\r\nSUBSCRIBE a b\r\nGET x\r\nUNSUBSCRIBE b\r\nSSUBSCRIBE s\r\nPUBSUB NUMSUB a\r\n"
         "PING\r\nEXEC\r\n");

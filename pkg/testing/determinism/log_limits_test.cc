@@ -21,17 +21,16 @@ void LogGenerator::AddDatabaseLimit() {
     const std::string key = fmt::format("cached{}", random_.Uniform(30));
     const std::string value(random_.Uniform(300), 'v');
     const std::string ttl_ms = std::to_string(1 + random_.Uniform(3000));
+    const std::string heartbeat =
+        "redis.call('sadd', KEYS[1] .. 1, ARGV[1]) redis.call('hset', KEYS[1], 'a', 1) "
+        "redis.call('hset', KEYS[1], 'b', 2)";
     Send({OpOf({"set", key, value, "px", ttl_ms}, database),
           OpOf({"rpush", "queue", value, value, value}, database),
           OpOf({"kdb.putback", ttl_ms, "lpush", "jobs", value}, database),
           OpOf({"eval", "redis.call('rpop', KEYS[1]) redis.call('set', KEYS[1] .. 1, ARGV[1])", "1",
                 "queue", value},
                database),
-          OpOf({"eval",
-                "redis.call('sadd', KEYS[1] .. 1, ARGV[1]) redis.call('hset', KEYS[1], 'a', 1) "
-                "redis.call('hset', KEYS[1], 'b', 2)",
-                "1", "{worker}", ttl_ms},
-               database),
+          OpOf({"eval", heartbeat, "1", "{worker}", ttl_ms}, database),
           OpOf({"kdb.limit"}, database)},
          1 << 20);
     if (has_policies && random_.OneIn(3)) {
