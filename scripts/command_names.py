@@ -17,7 +17,7 @@ REMAINING = {
     "pkg/exec/scripting/proxy_commands.cc": 10,
     "pkg/exec/scripting/script_host.cc": 2,
     "pkg/migrate/follow/applier.cc": 2,
-    "pkg/migrate/follow/snapshots.cc": 1,
+    "pkg/migrate/follow/ledger_sink.cc": 1,
     "pkg/migrate/follow/stream_reader.cc": 1,
     "pkg/proxy/hot_keys/key_probe.cc": 1,
     "pkg/proxy/push/counted_zadd.cc": 1,

@@ -117,7 +117,7 @@ def type_of(field: Schema) -> str:
         return ", ".join(code(str(value)) for value in field["enum"])
     if "items" in field:
         return "list"
-    return "quantity" if field.get("x-kubernetes-int-or-string") else "map" if "additionalProperties" in field else field["type"]
+    return "integer or string" if field.get("x-kubernetes-int-or-string") else "map" if "additionalProperties" in field else field["type"]
 
 
 def children(name: str, field: Schema) -> Schema:

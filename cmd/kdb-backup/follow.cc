@@ -1,7 +1,6 @@
 #include "cmd/kdb-backup/follow.h"
 
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include <chrono>
 #include <cstdint>
@@ -66,7 +65,6 @@ absl::StatusOr<follow::Options> FollowOptionsOf(const ImportFlags& target,
   if (*spool < (64 << 10)) return absl::InvalidArgumentError("--max-spool must be at least 64KiB");
   options.max_spool_bytes = *spool;
   options.max_pause = std::chrono::seconds(flags.max_pause_seconds);
-  options.at_terminal = isatty(STDIN_FILENO) == 1 && !flags.switches && flags.control.empty();
   options.restarts = flags.restart;
   options.switches = flags.switches;
   return options;

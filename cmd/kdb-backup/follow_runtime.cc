@@ -87,13 +87,21 @@ class WordInput {
   }
 
   std::optional<std::string> Next() {
-    if (TakeSignal(SIGUSR1)) return "switch";
-    if (TakeSignal(SIGUSR2)) return "done";
-    if (std::optional<std::string> word = NextOfFile()) return word;
-    return NextTyped();
+    std::optional<std::string> word = NextSent();
+    const bool is_sent = word.has_value();
+    if (!is_sent) word = NextTyped();
+    if (word) was_typed_ = !is_sent && isatty(STDIN_FILENO) == 1;
+    return word;
   }
+  bool was_typed() const { return was_typed_; }
 
  private:
+  std::optional<std::string> NextSent() {
+    if (TakeSignal(SIGUSR1)) return "switch";
+    if (TakeSignal(SIGUSR2)) return "done";
+    return NextOfFile();
+  }
+
   std::string ReadControl() const {
     if (control_.empty()) return "";
     std::string word(kMaxWordBytes, '\0');
@@ -127,6 +135,7 @@ class WordInput {
   const std::string control_;
   std::string in_file_;
   std::string typed_;
+  bool was_typed_ = false;
 };
 
 void ExportProgress(const migrate::follow::Progress& progress, obs::Registry& metrics) {
@@ -211,6 +220,7 @@ class ProcessRuntime final : public Runtime {
   }
 
   std::optional<std::string> NextWord() override { return words_.Next(); }
+  bool WasTyped() const override { return words_.was_typed(); }
 
  private:
   Millis WatchSignals() {

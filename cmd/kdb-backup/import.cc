@@ -66,6 +66,10 @@ class Importer {
                          migrate::LoadFile(in, survey_, options, *target_));
     KDB_RETURN_IF_ERROR(RequireNoEvictionSince(caches));
     for (const std::string& warning : loaded.warnings) Print(stdout, "warning: {}\n", warning);
+    if (hold_seconds_ > 0) {
+      Print(stdout, "warning: no key expires for {} s; CONFIG SET expiry-hold 0 ends that pause\n",
+            hold_seconds_);
+    }
     if (flags_.keep_existing) Print(stdout, "existing keys that were kept: {}\n", loaded.kept_keys);
     const std::chrono::duration<double> took = steady_clock::now() - start;
     Print(stdout, "imported {} keys in {:.1f} s\n",
@@ -138,8 +142,8 @@ class Importer {
       return absl::FailedPreconditionError("--keep-existing needs an ERaftKDB as the target");
     }
     if (!limits.is_redis) {
-      KDB_RETURN_IF_ERROR(
-          migrate::RequireNoLiveImport(*target_, databases_, migrate::follow::MarkKey(0)));
+      KDB_ASSIGN_OR_RETURN(hold_seconds_, migrate::RequireNoLiveImport(
+                                              *target_, databases_, migrate::follow::MarkKey(0)));
     }
     if (!flags_.replace && !flags_.keep_existing) {
       KDB_RETURN_IF_ERROR(migrate::RequireEmpty(*target_, databases_));
@@ -162,6 +166,7 @@ class Importer {
   const std::unique_ptr<FileSystem> file_system_ = NewPosixFileSystem();
   std::unique_ptr<File> file_;
   uint64_t file_bytes_ = 0;
+  int64_t hold_seconds_ = 0;
   std::unique_ptr<client::Connection> connection_;
   std::unique_ptr<migrate::Pipeline> target_;
   migrate::DatabaseChoice databases_;

@@ -139,8 +139,7 @@ void AddFollow(CLI::App& verb, FollowFlags& flags) {
   config::AcceptDuration(verb.add_option("--patience", flags.patience_seconds,
                                          "Seconds to wait for an unreachable source or proxy"))
       ->check(CLI::Range(1, 86400))
-      ->capture_default_str()
-      ->needs(follow);
+      ->capture_default_str();
   config::AcceptDuration(
       verb.add_option(
           "--max-pause", flags.max_pause_seconds,

@@ -153,6 +153,8 @@ class StreamPair {
     return Verdict();
   }
 
+  bool is_copy() const { return pair_.sides().rigor != Rigor::kReplica; }
+
   static Finding OnlyOneHas(bool source, const std::string& subject) {
     return {Kind::kGroup, fmt::format("only the {} has {}", source ? "source" : "target", subject),
             std::hash<std::string>()(subject)};
@@ -164,7 +166,11 @@ class StreamPair {
       return Unequal(Kind::kGroup, name, source.Field(name), target.Field(name));
     }
     const Answer& read = source.Field("entries-read");
-    if (!read.is_null() && read != target.Field("entries-read")) pair_.Note(notes::kEntriesRead);
+    if (!read.is_null() && read != target.Field("entries-read")) {
+      if (is_copy())
+        return Unequal(Kind::kGroup, "entries-read", read, target.Field("entries-read"));
+      pair_.Note(notes::kEntriesRead);
+    }
     const Answer& name = source.Field("name");
     if (name.shortened) return Finding{Kind::kUnchecked, "its name is too long"};
     KDB_ASSIGN_OR_RETURN(Verdict verdict, ComparePending(name.text));
@@ -192,8 +198,7 @@ class StreamPair {
                             source[0].text, QuoteKey(source[1].text), QuoteKey(target[1].text)),
                 source[0].Checksum() + source[1].Checksum() * 31 + target[1].Checksum()};
           }
-          const bool may_lack = pair_.sides().rigor == Rigor::kReplica;
-          if (may_lack ? source[3].number < target[3].number : source[3] != target[3]) {
+          if (is_copy() ? source[3] != target[3] : source[3].number < target[3].number) {
             return Unequal(Kind::kGroup, "deliveries of " + source[0].text, source[3], target[3]);
           }
           if (source[3].number > target[3].number) pair_.Note(notes::kDeliveries);
@@ -215,7 +220,7 @@ class StreamPair {
       const bool is_missing = target.ended() || (!source.ended() && source.name() < target.name());
       ConsumerCursor& lone = is_missing ? source : target;
       // An import gives the entries that XNACK has released to a consumer with an empty name.
-      const bool is_harmless = is_missing ? lone.unused() : lone.name().empty();
+      const bool is_harmless = is_missing ? lone.unused() && !is_copy() : lone.name().empty();
       if (!is_harmless) return OnlyOneHas(is_missing, "the consumer " + QuoteKey(lone.name()));
       if (is_missing) pair_.Note(notes::kUnusedConsumer);
       KDB_RETURN_IF_ERROR(lone.Advance());

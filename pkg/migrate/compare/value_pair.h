@@ -13,7 +13,7 @@ namespace kdb::migrate::compare {
 
 enum class Rigor : uint8_t {
   kReplica,  // allows the differences that a correct replica has
-  kCopy,     // streams must also have the same delivery counts
+  kCopy,     // streams must also have the same consumers, and counts of deliveries and reads
   // As kCopy, for a caller that copies each key with a finding. A small key gets no closer look
   // after a glance, so such a key may be equal after all.
   kHastyCopy,
@@ -23,7 +23,7 @@ enum class Rigor : uint8_t {
 struct Sides {
   Server& source;
   Server& target;
-  int64_t tolerance_ms;
+  int64_t tolerance_ms = 0;
   Rigor rigor = Rigor::kReplica;
 
   bool SameExpiry(int64_t a, int64_t b) const;

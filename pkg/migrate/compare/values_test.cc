@@ -261,6 +261,8 @@ TEST_F(CompareStream, ACopyMustHaveTheSameDeliveries) {
   options_.rigor = Rigor::kCopy;
   ExpectWith("XPENDING", Pending("c", 500, 1), Kind::kGroup,
              "group \"g\": deliveries of 1-0: 2 on the source, 1 on the target");
+  ExpectWith("XINFO GROUPS", Group("g", "1-0", 0), Kind::kGroup,
+             "group \"g\": entries-read: 1 on the source, 0 on the target");
 }
 
 TEST_F(CompareStream, LeavesTooManyGroupsUnchecked) {

@@ -2,22 +2,47 @@
 
 #include <fmt/format.h>
 
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "pkg/migrate/follow/cutover/clients.h"
 #include "pkg/migrate/follow/hold.h"
 #include "pkg/migrate/follow/scan/label.h"
 
 namespace kdb::migrate::follow {
+namespace {
+
+// Returns the flag that an import with this mark has had, or nothing.
+std::string ChoiceOf(const Mark& mark, uint8_t home) {
+  const std::optional<Label> label = Label::Of(mark);
+  return !label || label->takes_all() ? "" : fmt::format("--db {}={}", label->chosen, home);
+}
+
+std::string ChoiceOf(const DatabaseChoice& databases, uint8_t home) {
+  for (const auto& [source, target] : databases.targets()) {
+    if (target == home) return fmt::format("--db {}={}", source, target);
+  }
+  return "";
+}
+
+}  // namespace
 
 // The marks go last, so an interrupted run can be repeated.
 absl::StatusOr<bool> EmptyUnfinishedImport(const Options& options, Runtime& runtime,
                                            Ledger& ledger) {
-  KDB_ASSIGN_OR_RETURN(const bool is_unfinished, ledger.TakeOver("the target was being emptied"));
-  if (!is_unfinished) return false;
-  KDB_ASSIGN_OR_RETURN(const std::vector<Mark> marks, ledger.Read());
+  KDB_ASSIGN_OR_RETURN(std::vector<Mark> marks, ledger.Read());
+  for (uint8_t database = 0; database < redis::kDatabases; ++database) {
+    if (!DatabasesOf(marks)[database]) continue;
+    KDB_RETURN_IF_ERROR(OtherWriters(runtime, options, database).RequireNone());
+  }
+  // A full database refuses that, and each write of an earlier run too.
+  const absl::StatusOr<bool> is_ours = ledger.TakeOver("the target was being emptied");
+  if (!IsFull(is_ours.status()) && !is_ours.value_or(false)) return is_ours;
+  KDB_ASSIGN_OR_RETURN(marks, ledger.Read());
+  if (marks.empty()) return false;
   const redis::DatabaseSet written = DatabasesOf(marks);
-  const std::optional<Label> label = marks.empty() ? std::nullopt : Label::Of(marks[0]);
+  const std::optional<Label> label = Label::Of(marks[0]);
   const bool has_libraries = !label || (label->takes_all() && ledger.home() == 0);
   runtime.Say(label ? fmt::format("emptying database {} of the target", ledger.home())
                     : "emptying the target");
@@ -37,30 +62,31 @@ absl::StatusOr<bool> EmptyUnfinishedImport(const Options& options, Runtime& runt
 
 absl::Status Abandon(const Options& options, Runtime& runtime) {
   KDB_RETURN_IF_ERROR(options.target_access.dial(options.target).status());
-  const bool takes_all = options.databases.takes_all();
-  bool emptied = false;
+  bool has_emptied = false;
+  // FLUSHALL removes the marks of an import with PSYNC, but not its expiry pause.
+  bool may_own_hold = options.databases.takes_all();
   for (uint8_t database = 0; database < redis::kDatabases; ++database) {
     if (!options.databases.IsTarget(database)) continue;
     Ledger ledger(runtime, options.target, options.target_access, options.run_id, database);
     KDB_ASSIGN_OR_RETURN(const std::vector<Mark> marks, ledger.Read());
     if (marks.empty()) continue;
-    const std::optional<Label> label = Label::Of(marks[0]);
-    if ((!label || label->takes_all()) != takes_all) {
+    if (Label::Of(marks[0]) && !has_emptied) may_own_hold = false;
+    const std::string choice = ChoiceOf(marks[0], database);
+    if (choice != ChoiceOf(options.databases, database)) {
       runtime.Say(
           fmt::format("database {} keeps another unfinished import; to abandon that one, {}",
-                      database, takes_all ? "repeat its --db" : "leave --db out"));
+                      database, choice.empty() ? "leave --db out" : "pass " + choice));
       continue;
     }
     KDB_RETURN_IF_ERROR(EmptyUnfinishedImport(options, runtime, ledger).status());
-    emptied = true;
+    has_emptied = true;
   }
-  if (takes_all) {
-    KDB_RETURN_IF_ERROR(Hold(runtime, options.target, options.target_access).Release());
-  }
-  runtime.Say(fmt::format("{}{}",
-                          emptied ? "abandoned: the import's data is deleted"
-                                  : "the target has no such unfinished import, and keeps its data",
-                          takes_all ? "; keys expire again" : ""));
+  runtime.Say(has_emptied ? "abandoned: the import's data is deleted"
+                          : "the target has no such unfinished import, and keeps its data");
+  if (!may_own_hold) return absl::OkStatus();
+  KDB_ASSIGN_OR_RETURN(const bool has_released,
+                       Hold(runtime, options.target, options.target_access).ReleaseLeftover());
+  if (has_released) runtime.Say("ended the expiry pause");
   return absl::OkStatus();
 }
 

@@ -62,6 +62,8 @@ class FakeRuntime final : public Runtime {
   void Show(const Progress& progress) override { shown = progress; }
   std::optional<std::string> NextWord() override { return std::exchange(word, std::nullopt); }
 
+  bool WasTyped() const override { return at_terminal; }
+
   void After(int ms, std::function<void()> event) {
     events_.emplace(clock_.now + Millis(ms), std::move(event));
   }
@@ -69,6 +71,7 @@ class FakeRuntime final : public Runtime {
   // Each runs at the first line that starts so.
   std::map<std::string, std::function<void()>> once;
   std::optional<std::string> word;
+  bool at_terminal = false;
   bool is_disk_full = false;
   bool has_room = true;
   std::string said;

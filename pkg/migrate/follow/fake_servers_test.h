@@ -171,7 +171,7 @@ class FakeServer {
 
 class FakeTarget final : public FakeServer {
  public:
-  enum class Fate : uint8_t { kAnswered, kReplyLost, kDelayed, kTooLarge };
+  enum class Fate : uint8_t { kAnswered, kReplyLost, kDelayed, kTooLarge, kFull };
 
   FakeTarget() {
     scripted = {{"PING", "+PONG\r\n"},
@@ -225,6 +225,7 @@ class FakeTarget final : public FakeServer {
     session.is_in_multi = false;
     const Fate chosen = fate(session.queued);
     if (chosen == Fate::kTooLarge) return "-ERR too much\r\n";
+    if (chosen == Fate::kFull) return "-OOM database is full\r\n";
     session.is_broken = chosen == Fate::kReplyLost;
     if (chosen != Fate::kDelayed) return Execute(session);
     delayed_.push_back(session);

@@ -13,14 +13,15 @@ namespace kdb::migrate::follow {
 namespace {
 
 constexpr std::string_view kAdviceToAbandon =
-    " To give the import up, run kdb-backup import --abandon.";
+    " To give the import up, run kdb-backup import --abandon";
 constexpr std::string_view kNoteOfHold = " No key of the target expires until the import ends.";
 
 std::string_view AdviceAfter(Ending ending) {
   switch (ending) {
     case Ending::kRejected:
-      return "There was no cutover, and the source keeps serving. Delete or rewrite any named keys "
-             "at the source and run the same command again, or pass --restart.";
+      return "There was no cutover, and the source keeps serving. Remove the cause, and run the "
+             "same command again. If a key differs although no client writes it, rewrite that key "
+             "at the source, or pass --restart.";
     case Ending::kNeedsRestart:
       return "The import cannot resume. If the source still has its data, pass --restart to empty "
              "the target and start again.";
@@ -65,6 +66,7 @@ Result Follow(const Options& options, Runtime& runtime) {
   std::string error = fmt::format("{}\n{}", MessageOf(cause), AdviceAfter(ending));
   if (outcome->has_marks && ending != Ending::kUnconfirmed) {
     error += fmt::format("{}{}", has_hold ? kNoteOfHold : "", kAdviceToAbandon);
+    error += options.databases.takes_all() ? "." : " with the same --db.";
   }
   return {ending, error, dialog.warnings()};
 }

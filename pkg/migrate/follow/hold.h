@@ -22,8 +22,11 @@ class Hold {
   // Call no other method while the worker lives.
   std::unique_ptr<Worker> KeepRenewing();
   absl::Status Release() { return Set(0); }
+  // Leaves a hold that is too long to come from an import. Returns whether it has ended one.
+  absl::StatusOr<bool> ReleaseLeftover();
 
  private:
+  absl::StatusOr<int64_t> AskSecondsLeft();
   absl::Status Set(int64_t seconds);
 
   Runtime& runtime_;

@@ -25,8 +25,7 @@ struct Options {
   uint64_t max_spool_bytes = 0;        // of all sources together
   std::chrono::seconds max_pause{60};  // until the last comparison has passed
   bool restarts = false;
-  bool switches = false;     // without waiting for the word
-  bool at_terminal = false;  // a person reads the messages, and can answer
+  bool switches = false;  // without waiting for the word
 };
 
 // The values are the program's exit codes.

@@ -56,4 +56,15 @@ absl::Status Primary::CheckReplicas(bool warns) const {
   return absl::OkStatus();
 }
 
+absl::Status RequireNoPromotion(const Primaries& primaries) {
+  for (const Primary* primary : primaries) {
+    const absl::Status status = primary->CheckReplicas();
+    if (status.ok()) continue;
+    return absl::AbortedError(MessageOf(status) +
+                              "; if your clients use it, pass it as --from. Use this source again "
+                              "only if no client wrote to that replica");
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace kdb::migrate::follow

@@ -42,6 +42,10 @@ class Primary {
 
 using Primaries = std::vector<const Primary*>;
 
+// Checks all replicas before a cutover. The next run does not know a promoted replica, so nothing
+// may retry after the error without a person.
+absl::Status RequireNoPromotion(const Primaries& primaries);
+
 template <typename Range>
 Primaries PrimariesIn(const Range& range) {
   Primaries primaries;

@@ -42,6 +42,7 @@ class MemoryRuntime final : public Runtime {
   void Say(const std::string& /*line*/) override {}
   void Show(const Progress& /*progress*/) override {}
   std::optional<std::string> NextWord() override { return std::nullopt; }
+  bool WasTyped() const override { return false; }
 
  private:
   testing::ManualClock clock_;

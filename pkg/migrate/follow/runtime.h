@@ -28,7 +28,7 @@ class Worker {
   virtual ~Worker() = default;
 };
 
-// Thread-safe, except that Show and NextWord each belong to one thread.
+// Thread-safe, except that Show and the words each belong to one thread.
 class Runtime {
  public:
   // Returns how long to wait before the next step. An error stops the import.
@@ -52,6 +52,8 @@ class Runtime {
   virtual void Show(const Progress& progress) = 0;
   // Returns what the user has typed, without waiting.
   virtual std::optional<std::string> NextWord() = 0;
+  // Whether the last word came from a terminal, where a person can answer.
+  virtual bool WasTyped() const = 0;
 };
 
 // Repeats `attempt` while it returns UNAVAILABLE. DEADLINE_EXCEEDED: the patience has run out.

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <map>
 #include <set>
 #include <string_view>
 
@@ -25,23 +26,54 @@ std::string JoinHost(std::string_view host, int64_t port) {
                                      : fmt::format("[{}]:{}", host, port);
 }
 
+using CallsByName = std::map<std::string_view, int64_t>;
+
+void AddWriteCalls(int64_t calls, SourceState& state) {
+  const int64_t before = state.write_calls.value_or(0);
+  state.write_calls = before + std::min(calls, INT64_MAX - before);
+}
+
 // Reads lines such as "slave0:ip=10.0.0.2,port=6379,..." and "cmdstat_set:calls=3,...".
-void ReadReplicasAndCalls(const Answer& info, SourceState& state) {
+// Returns the calls of the commands that ERaftKDB lacks.
+CallsByName ReadReplicasAndCalls(const Answer& info, SourceState& state) {
+  CallsByName unknown;
   constexpr std::string_view kCalls = "cmdstat_", kHost = ":ip=";
   for (std::string_view line : LinesOf(info.text)) {
     if (line.starts_with(kCalls)) {
       const std::string_view name = line.substr(kCalls.size(), line.find(':') - kCalls.size());
       const redis::Command* row = redis::FindByFullName(name);
-      const bool writes = row == nullptr ? name == "migrate" : (row->flags & redis::kWrite) != 0;
-      const int64_t before = state.write_calls.value_or(0);
-      const int64_t calls = writes ? compare::CountIn(line, ":calls=").value_or(0) : 0;
-      state.write_calls = before + std::min(calls, INT64_MAX - before);
+      const int64_t calls = compare::CountIn(line, ":calls=").value_or(0);
+      const bool writes =
+          name == "migrate" || (row != nullptr && (row->flags & redis::kWrite) != 0);
+      AddWriteCalls(writes ? calls : 0, state);
+      if (row != nullptr && writes && (row->flags & redis::kBlocking) != 0) {
+        state.blocking_calls += std::min(calls, INT64_MAX - state.blocking_calls);
+      }
+      if (row == nullptr && !writes) unknown[name] = calls;
     } else if (const size_t at = line.find(kHost); at != line.npos && line.starts_with("slave")) {
       line.remove_prefix(at + kHost.size());
       const int64_t port = compare::CountIn(line, ",port=").value_or(0);  // 0 for an import
       if (port != 0) state.relatives.push_back(JoinHost(line.substr(0, line.find(',')), port));
     }
   }
+  return unknown;
+}
+
+// Newer servers and modules have more commands that write. Without COMMAND, the count is unknown.
+absl::Status AddUnknownWrites(Peer& source, const CallsByName& unknown, SourceState& state) {
+  constexpr size_t kFlags = 2;
+  for (const auto& [name, calls] : unknown) {
+    const absl::StatusOr<Answer> reply = source.Call({"COMMAND", "INFO", name}, {.depth = 3});
+    if (absl::IsFailedPrecondition(reply.status())) {
+      state.write_calls.reset();
+      break;
+    }
+    KDB_RETURN_IF_ERROR(reply.status());
+    if (std::ranges::count((*reply)[0][kFlags].items, "write", &Answer::text) > 0) {
+      AddWriteCalls(calls, state);
+    }
+  }
+  return absl::OkStatus();
 }
 
 absl::Status ReadOwnSlots(Peer& source, SourceState& state) {
@@ -64,6 +96,13 @@ absl::Status ReadOwnSlots(Peer& source, SourceState& state) {
 bool SourceState::HasReached(const Position& position) const {
   if (position.history == history) return position.offset <= offset;
   return position.history == former_history && position.offset <= former_end;
+}
+
+// A blocking pop counts as a call even if it only times out, which it also does in a pause.
+int64_t SourceState::WritesSince(const SourceState& before) const {
+  const int64_t calls = write_calls.value_or(0) - before.write_calls.value_or(0);
+  const bool is_unchanged = unsaved_changes && unsaved_changes == before.unsaved_changes;
+  return is_unchanged && calls == blocking_calls - before.blocking_calls ? 0 : calls;
 }
 
 bool HasKey(std::string_view slots, std::string_view key) {
@@ -101,6 +140,7 @@ absl::StatusOr<SourceState> Inspect(Peer& source) {
   SourceState state;
   state.address = source.address();
   state.run_id = text("run_id");
+  state.unsaved_changes = resp::ParseInteger(text("rdb_changes_since_last_save"));
   state.backlog_bytes = number("repl_backlog_size");
   if (number("maxmemory") > 0 && text("maxmemory_policy") != "noeviction") {
     state.eviction = text("maxmemory_policy");
@@ -115,7 +155,7 @@ absl::StatusOr<SourceState> Inspect(Peer& source) {
   if (const int64_t port = number("master_port"); port != 0) {
     state.relatives.push_back(JoinHost(text("master_host"), port));
   }
-  ReadReplicasAndCalls(info, state);
+  KDB_RETURN_IF_ERROR(AddUnknownWrites(source, ReadReplicasAndCalls(info, state), state));
   state.is_in_cluster = number("cluster_enabled") == 1;
   if (state.is_in_cluster) KDB_RETURN_IF_ERROR(ReadOwnSlots(source, state));
   return state;

@@ -28,7 +28,11 @@ struct SourceState {
   std::vector<std::string> relatives;  // its primary first, and then its replicas
   std::string slots;                   // in a Redis Cluster, with those that are moving
   std::optional<int64_t> write_calls;  // by clients and scripts; expiry does not count
+  int64_t blocking_calls = 0;          // among those
+  std::optional<int64_t> unsaved_changes;
 
+  // It is negative after CONFIG RESETSTAT.
+  int64_t WritesSince(const SourceState& before) const;
   bool HasReached(const Position& position) const;
 };
 

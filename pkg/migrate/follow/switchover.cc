@@ -101,10 +101,12 @@ absl::Status Switchover::CutOver() {
   const auto idle = [] { return absl::OkStatus(); };
   parts_.meter.Enter(Phase::kFollowing);
   KDB_RETURN_IF_ERROR(AwaitShortLag());
-  KDB_ASSIGN_OR_RETURN(const Dialog::Word asked, parts_.dialog.AwaitRequest(idle));
-  KDB_RETURN_IF_ERROR(Compare());
-  runtime_.Say(ForecastOfStop(kShortLag + verifier_.EstimateStopped()));
-  KDB_RETURN_IF_ERROR(parts_.dialog.AwaitWorkers(asked, primaries_, idle));
+  KDB_ASSIGN_OR_RETURN(Dialog::Word asked, parts_.dialog.AwaitRequest(idle));
+  do {
+    KDB_RETURN_IF_ERROR(Compare());
+    runtime_.Say(ForecastOfStop(kShortLag + verifier_.EstimateStopped()));
+    KDB_ASSIGN_OR_RETURN(asked, parts_.dialog.AwaitWorkers(asked, primaries_, idle));
+  } while (asked == Dialog::Word::kPrepare);
   KDB_ASSIGN_OR_RETURN(std::vector<SourceState> states, Stop());
   return Switch(std::move(states));
 }
@@ -122,7 +124,13 @@ absl::Status Switchover::Compare() {
 
 absl::StatusOr<std::vector<SourceState>> Switchover::Stop() {
   for (int comparisons = 1;; ++comparisons) {
-    KDB_RETURN_IF_ERROR(RequireNoPromotion());
+    const absl::Status promotion = RequireNoPromotion(primaries_);
+    KDB_RETURN_IF_ERROR(runtime_.Sleep(Millis(0)));
+    if (!promotion.ok()) {
+      ending_ = Ending::kRejected;
+      can_follow_ = false;
+      return promotion;
+    }
     KDB_RETURN_IF_ERROR(AwaitShortLag());
     if (parts_.ledger.doubts() == doubts_) {
       parts_.meter.Enter(Phase::kPausing);
@@ -149,21 +157,6 @@ absl::StatusOr<std::vector<SourceState>> Switchover::Stop() {
   }
 }
 
-absl::Status Switchover::RequireNoPromotion() {
-  for (const Link& link : parts_.links) {
-    const absl::Status status = link.CheckReplicas();
-    KDB_RETURN_IF_ERROR(runtime_.Sleep(Millis(0)));
-    if (status.ok()) continue;
-    // The next run does not know that replica, so a Job must not retry on its own.
-    ending_ = Ending::kRejected;
-    can_follow_ = false;
-    return absl::AbortedError(MessageOf(status) +
-                              "; if your clients use it, pass it as --from. Use this source again "
-                              "only if no client wrote to that replica");
-  }
-  return absl::OkStatus();
-}
-
 absl::Status Switchover::Switch(std::vector<SourceState> states) {
   LateWrites late(runtime_, parts_.links, parts_.applier, std::move(states),
                   {parts_.options.target, parts_.options.target_access});
@@ -178,10 +171,7 @@ absl::Status Switchover::Switch(std::vector<SourceState> states) {
   KDB_RETURN_IF_ERROR(compared);
   KDB_RETURN_IF_ERROR(pause_.Keep());
   KDB_RETURN_IF_ERROR(Release(late));
-  KDB_RETURN_IF_ERROR(
-      parts_.dialog.AwaitConfirmation(primaries_, pause_, paused_, [&] { return late.Check(); }));
-  runtime_.Say(std::string(kSwitchedLine));
-  return absl::OkStatus();
+  return parts_.dialog.AwaitConfirmation(primaries_, pause_, paused_, [&] { return late.Check(); });
 }
 
 // The marks go before the clients come, so --restart can never empty a target that is in use.

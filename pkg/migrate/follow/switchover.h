@@ -45,7 +45,6 @@ class Switchover {
   absl::Status Compare();
   // Returns the states at which the target stands, with the applier stopped.
   absl::StatusOr<std::vector<SourceState>> Stop();
-  absl::Status RequireNoPromotion();
   absl::Status Switch(std::vector<SourceState> states);
   absl::Status Release(LateWrites& late);
 

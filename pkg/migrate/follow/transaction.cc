@@ -8,6 +8,15 @@
 #include "pkg/base/status.h"
 
 namespace kdb::migrate::follow {
+namespace {
+
+constexpr std::string_view kTargetIsFull = "the target is full: ";
+
+}  // namespace
+
+bool IsFull(const absl::Status& status) {
+  return std::string(status.message()).starts_with(kTargetIsFull);
+}
 
 absl::Status Transaction::SendWatch() {
   std::string request = Encode({"UNWATCH"});
@@ -64,6 +73,7 @@ absl::Status Transaction::SendCommit(std::span<const Write* const> writes, const
 
 // Names the first write from that command on.
 std::string Transaction::Refusal(size_t command, const Answer& error) const {
+  if (error.text.starts_with("OOM ")) return fmt::format("{}{}", kTargetIsFull, error.text);
   while (command < queued_.size() && queued_[command] == nullptr) ++command;
   const Write* write = command < queued_.size() ? queued_[command] : nullptr;
   return fmt::format(

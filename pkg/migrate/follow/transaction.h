@@ -16,6 +16,9 @@ namespace kdb::migrate::follow {
 // By lane. A mark is empty if its key does not exist.
 using Marks = std::array<std::optional<Mark>, kLanes>;
 
+// Whether a full database or disk has refused a transaction.
+bool IsFull(const absl::Status& status);
+
 // Call the methods in their order, until one fails. Sending and reading are separate, so that
 // transactions on several connections overlap. Not thread-safe.
 class Transaction {

@@ -52,8 +52,7 @@ absl::StatusOr<TargetLimits> LimitsOfRedis(Pipeline& target) {
       info.text.find("eraftkdb_version:") != info.text.npos) {
     return absl::FailedPreconditionError(
         "the target cannot take an import; the target is neither an ERaftKDB nor a Redis, or some "
-        "of "
-        "its servers need an upgrade");
+        "of its servers need an upgrade");
   }
   return TargetLimits{kBulkBytes, kBulkBytes, 2 * kBulkBytes, /*is_redis=*/true};
 }
@@ -110,8 +109,8 @@ absl::StatusOr<TargetLimits> ProbeLimits(Pipeline& target, const Survey& survey)
 }
 
 // A user who may not ask cannot have run a live import either.
-absl::Status RequireNoLiveImport(Pipeline& target, const DatabaseChoice& databases,
-                                 std::string_view mark_key) {
+absl::StatusOr<int64_t> RequireNoLiveImport(Pipeline& target, const DatabaseChoice& databases,
+                                            std::string_view mark_key) {
   for (uint64_t database = kDatabases; database-- > 0;) {
     KDB_ASSIGN_OR_RETURN(const resp::Reply selected,
                          target.Call({"SELECT", std::to_string(database)}));
@@ -126,11 +125,12 @@ absl::Status RequireNoLiveImport(Pipeline& target, const DatabaseChoice& databas
   KDB_ASSIGN_OR_RETURN(const resp::Reply hold, target.Call({"CONFIG", "GET", "expiry-hold"}));
   const int64_t left =
       hold.elements.size() == 2 ? resp::ParseInteger(hold.elements[1].text).value_or(0) : 0;
-  if (left == 0 || left > kLiveImportHoldSeconds) return absl::OkStatus();
+  if (left <= kLiveImportHoldSeconds / 2 || left > kLiveImportHoldSeconds) return left;
   return absl::FailedPreconditionError(
       fmt::format("no key of the target expires for {} s, as after a stopped live import; run "
                   "kdb-backup import "
-                  "--abandon. To import during a pause of your own, make that longer than a day",
+                  "--abandon. To import during a pause of your own, make that shorter than 12 "
+                  "hours, or longer than a day",
                   left));
 }
 

@@ -20,9 +20,10 @@ absl::StatusOr<TargetLimits> ProbeLimits(Pipeline& target, const Survey& survey)
 
 inline constexpr int64_t kLiveImportHoldSeconds = 86400;
 // Returns FAILED_PRECONDITION if a live import has left its expiry pause, or this key in a database
-// that the import may write to. It leaves database 0 selected.
-absl::Status RequireNoLiveImport(Pipeline& target, const DatabaseChoice& databases,
-                                 std::string_view mark_key);
+// that the import may write to. Returns the seconds of any other expiry pause. It leaves database 0
+// selected.
+absl::StatusOr<int64_t> RequireNoLiveImport(Pipeline& target, const DatabaseChoice& databases,
+                                            std::string_view mark_key);
 
 // Returns FAILED_PRECONDITION if a database that the import may write to has a key. It leaves
 // database 0 selected.

@@ -7,7 +7,6 @@
 #include <span>
 
 #include "pkg/base/text.h"
-#include "pkg/migrate/follow/options.h"
 #include "pkg/migrate/quote_key.h"
 #include "pkg/redis/command.h"
 #include "pkg/redis/runs_script.h"
@@ -73,13 +72,13 @@ SourceClients ListClients(const Primaries& primaries) {
   return clients;
 }
 
-absl::StatusOr<std::vector<std::string>> ListOtherWriters(Peer& target) {
+absl::StatusOr<std::vector<std::string>> OtherWriters::List() {
   const auto count_silent = [&]() -> absl::StatusOr<std::string> {
-    KDB_ASSIGN_OR_RETURN(const Answer info, target.Call({"INFO", "stats"}));
+    KDB_ASSIGN_OR_RETURN(const Answer info, target_.Call({"INFO", "stats"}));
     return compare::InfoField(info, "unanswered_proxies");
   };
   KDB_ASSIGN_OR_RETURN(const std::string silent_before, count_silent());
-  KDB_ASSIGN_OR_RETURN(const std::string list, ClientListOf(target));
+  KDB_ASSIGN_OR_RETURN(const std::string list, ClientListOf(target_));
   KDB_ASSIGN_OR_RETURN(const std::string silent, count_silent());
   if (silent != silent_before) {
     return absl::UnavailableError("a proxy of the target does not list its clients");
@@ -87,13 +86,29 @@ absl::StatusOr<std::vector<std::string>> ListOtherWriters(Peer& target) {
   std::vector<std::string> writers;
   for (const std::string_view line : LinesOf(list)) {
     const redis::Command* command = redis::FindByFullName(FieldOfClient(line, " cmd="));
-    if (FieldOfClient(line, " db=") == std::to_string(target.database()) &&
+    if (FieldOfClient(line, " db=") == std::to_string(target_.database()) &&
         FieldOfClient(line, " name=") != kClientName && command != nullptr &&
         MayChangeData(command)) {
       writers.push_back(DescribeClient(line));
     }
   }
   return writers;
+}
+
+absl::Status OtherWriters::RequireNone() {
+  if (is_refused_) return absl::OkStatus();
+  const auto writers = RetryFor(runtime_, [this] { return List(); });
+  if (absl::IsFailedPrecondition(writers.status())) {
+    is_refused_ = true;
+    runtime_.Say(fmt::format("warning: cannot look for other writers in database {}: {}",
+                             target_.database(), MessageOf(writers.status())));
+    return absl::OkStatus();
+  }
+  if (!writers.ok() || writers->empty()) return writers.status();
+  return absl::FailedPreconditionError(
+      fmt::format("these clients write to database {} of the target, where the import would "
+                  "overwrite their data: {}; disconnect them if nobody needs that data",
+                  target_.database(), NameClients(*writers)));
 }
 
 std::string NameClients(const std::vector<std::string>& clients) {

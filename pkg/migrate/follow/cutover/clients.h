@@ -5,6 +5,7 @@
 #include <string_view>
 #include <vector>
 
+#include "pkg/migrate/follow/options.h"
 #include "pkg/migrate/follow/primary.h"
 
 namespace kdb::migrate::follow {
@@ -21,10 +22,24 @@ struct SourceClients {
 };
 
 SourceClients ListClients(const Primaries& primaries);
-// Returns the other clients of the peer's database whose last command may have written. The error
-// is UNAVAILABLE if a proxy has not answered, and FAILED_PRECONDITION if the list is refused.
-absl::StatusOr<std::vector<std::string>> ListOtherWriters(Peer& target);
 // Names the first clients, and counts the others.
 std::string NameClients(const std::vector<std::string>& clients);
+
+// The clients of one target database whose last command may have written. Not thread-safe.
+class OtherWriters {
+ public:
+  OtherWriters(Runtime& runtime, const Options& options, uint8_t database)
+      : runtime_(runtime), target_(options.target, options.target_access, database) {}
+
+  // Waits while a proxy does not answer. If the list is refused, it only warns, and does so once.
+  absl::Status RequireNone();
+
+ private:
+  absl::StatusOr<std::vector<std::string>> List();
+
+  Runtime& runtime_;
+  Peer target_;
+  bool is_refused_ = false;
+};
 
 }  // namespace kdb::migrate::follow

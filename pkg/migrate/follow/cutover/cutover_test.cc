@@ -35,7 +35,7 @@ TEST_F(CutoverTest, PrepareNamesTheWorkersAndDoesNotPause) {
 
 TEST_F(CutoverTest, ABareSwitchAsksAgainOnlyAtATerminal) {
   for (const bool at_terminal : {false, true}) {
-    options_.at_terminal = at_terminal;
+    runtime_->at_terminal = at_terminal;
     for (auto& keys : target_.data.databases) keys.clear();
     source_.clients = kWorker;
     TypeAt("caught up", "switch");
@@ -88,7 +88,8 @@ TEST_F(CutoverTest, AShutdownDuringThePauseEndsTheImport) {
   TypeAt("caught up", "switch");
   At("clients may move", [&] { runtime_->After(500, [&] { source_.is_down = true; }); });
   ExpectEnding(Ending::kSwitched, "");
-  EXPECT_THAT(said_, HasSubstr("shut down during its pause"));
+  EXPECT_THAT(said_, HasSubstr("had every write, but the source refuses connections"));
+  EXPECT_THAT(warning_, HasSubstr("cannot see later writes"));
 }
 
 TEST_F(CutoverTest, ASourceThatOnlyStopsAnsweringMayHaveTakenWrites) {
@@ -157,6 +158,17 @@ TEST_F(CutoverTest, AbandonKeepsTheDataOfAFinishedImport) {
   ExpectSwitch();
   ASSERT_EQ(Abandon(options_, *runtime_), absl::OkStatus());
   EXPECT_EQ(target_.Content(), source_.Content());
+}
+
+TEST_F(CutoverTest, AbandonSparesWritersAndALongExpiryPause) {
+  LeaveUnfinished();
+  target_.clients = "id=4 addr=10.0.0.4:4 db=0 cmd=set\n";
+  EXPECT_THAT(MessageOf(Abandon(options_, *runtime_)), HasSubstr("10.0.0.4:4"));
+  EXPECT_EQ(target_.Content()["0/k"], "old");
+  target_.clients = "";
+  target_.hold = "600000";
+  ASSERT_EQ(Abandon(options_, *runtime_), absl::OkStatus());
+  EXPECT_EQ(target_.hold, "600000");
 }
 
 TEST(MarkTest, OneOfTheEarlierReleaseHasAllDatabases) {

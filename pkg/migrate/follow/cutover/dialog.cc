@@ -32,6 +32,11 @@ void Dialog::Warn(const std::string& text) {
   warnings_.insert(text);
 }
 
+void Dialog::WarnOfBlindness(const std::string& text) {
+  Warn(text);
+  blindness_ = text;
+}
+
 std::string Dialog::warnings() const {
   constexpr size_t kMaxReportedBytes = 1500;
   return fmt::format("{}", fmt::join(warnings_, ". ")).substr(0, kMaxReportedBytes);
@@ -66,7 +71,7 @@ absl::StatusOr<Dialog::Word> Dialog::AwaitRequest(Check check) {
 absl::StatusOr<Dialog::Word> Dialog::AwaitWord(Check check) {
   while (true) {
     const Word word = Heard({Word::kPrepare, Word::kSwitch});
-    is_attended_ |= word == Word::kPrepare;
+    is_attended_ |= word == Word::kPrepare || (word != Word::kNone && runtime_.WasTyped());
     if (std::exchange(switches_at_once_, false) && word == Word::kNone) return Word::kSwitch;
     if (word != Word::kNone) return word;
     KDB_RETURN_IF_ERROR(check());
@@ -77,7 +82,8 @@ absl::StatusOr<Dialog::Word> Dialog::AwaitWord(Check check) {
 // A stopping worker ends its blocking pop before it finishes its jobs. So only the user knows when
 // the workers have stopped. Scripts of earlier releases stop the workers after the switch, and must
 // not wait here.
-absl::Status Dialog::AwaitWorkers(Word asked, const Primaries& primaries, Check check) {
+absl::StatusOr<Dialog::Word> Dialog::AwaitWorkers(Word asked, const Primaries& primaries,
+                                                  Check check) {
   for (bool is_first = true;; is_first = false) {
     const SourceClients clients = ListClients(primaries);
     if (is_first && clients.has_sentinel) {
@@ -88,7 +94,7 @@ absl::Status Dialog::AwaitWorkers(Word asked, const Primaries& primaries, Check 
     if (is_first && !clients.unknown.empty()) {
       runtime_.Say("warning: cannot look for workers: " + clients.unknown);
     }
-    const bool asks_again = is_first && options_.at_terminal && !clients.workers.empty();
+    const bool asks_again = is_first && runtime_.WasTyped() && !clients.workers.empty();
     const bool goes_on = asked == Word::kSwitch && !asks_again;
     if (!clients.workers.empty()) {
       const std::string text =
@@ -97,10 +103,11 @@ absl::Status Dialog::AwaitWorkers(Word asked, const Primaries& primaries, Check 
           NameClients(clients.workers);
       goes_on ? Warn(text) : runtime_.Say("warning: " + text);
     }
-    if (goes_on) return absl::OkStatus();
+    if (goes_on) return asked;
     meter_.Enter(Phase::kPrepared);
     runtime_.Say("prepared; stop all workers, let them finish their jobs, and then type switch");
     KDB_ASSIGN_OR_RETURN(asked, AwaitWord(check));
+    if (asked == Word::kPrepare) return asked;
   }
 }
 
@@ -117,9 +124,10 @@ absl::Status Dialog::AwaitNoWriters(const Primaries& primaries, Pause& pause, Ch
     const std::string writers = NameClients(clients.writers);
     if (runtime_.clock().Now() >= deadline) {
       KDB_RETURN_IF_ERROR(pause.Leave());
-      return absl::AbortedError(fmt::format(
-          "these clients still wait to write to the source, which stays paused for an hour: {}",
-          writers));
+      return absl::AbortedError(
+          fmt::format("these clients still wait to write to the source, which stays paused for an "
+                      "hour, or until CLIENT UNPAUSE: {}",
+                      writers));
     }
     if (!told)
       runtime_.Say("the pause goes on until these writers have left the source: " + writers);
@@ -131,13 +139,30 @@ absl::Status Dialog::AwaitNoWriters(const Primaries& primaries, Pause& pause, Ch
 absl::Status Dialog::AwaitConfirmation(const Primaries& primaries, Pause& pause, SteadyTime stopped,
                                        Check check) {
   Heard({Word::kSwitch});  // drops a confirmation that came too early
-  std::optional<ShutdownWatch> shutdown;
-  if (pause.is_on()) shutdown.emplace(runtime_, options_.source_access, primaries);
   meter_.Enter(Phase::kClientsMayMove);
   runtime_.Say(
-      fmt::format("clients may move to {} ({:.1f} s after the pause began); type done when all "
+      fmt::format("clients may move to {} ({:.1f} s after {}); type done when all "
                   "have left the source",
-                  options_.target, Seconds(runtime_.clock().Now() - stopped)));
+                  options_.target, Seconds(runtime_.clock().Now() - stopped),
+                  pause.is_on() ? "the pause began" : "switch"));
+  const absl::Status status = AwaitDone(primaries, pause, check);
+  if (ShutdownWatch::IsCauseOf(status)) {
+    WarnOfBlindness(
+        "the source refuses connections, as after a shutdown; if it still runs, its pause ends "
+        "within 30 s, and the tool cannot see later writes");
+  } else {
+    KDB_RETURN_IF_ERROR(status);
+  }
+  runtime_.Say(
+      blindness_.empty()
+          ? "switched: the target has every write of the source, which you can now shut down"
+          : "switched: the target had every write, but " + blindness_);
+  return absl::OkStatus();
+}
+
+absl::Status Dialog::AwaitDone(const Primaries& primaries, Pause& pause, Check check) {
+  std::optional<ShutdownWatch> shutdown;
+  if (pause.is_on()) shutdown.emplace(runtime_, options_.source_access, primaries);
   SteadyTime next_replica_check;
   const auto watch = [&]() -> absl::Status {
     KDB_RETURN_IF_ERROR(check());
@@ -149,16 +174,10 @@ absl::Status Dialog::AwaitConfirmation(const Primaries& primaries, Pause& pause,
     }
     return runtime_.Sleep(kWordInterval);
   };
-  absl::Status status;
-  while (status.ok() && Heard({Word::kDone}) == Word::kNone) status = watch();
-  if (status.ok()) status = AwaitNoWriters(primaries, pause, watch);
-  if (status.ok()) status = pause.End();
-  if (ShutdownWatch::IsCauseOf(status)) {
-    runtime_.Say("the source was shut down during its pause; do not start it again");
-    return absl::OkStatus();
-  }
+  while (Heard({Word::kDone}) == Word::kNone) KDB_RETURN_IF_ERROR(watch());
+  KDB_RETURN_IF_ERROR(AwaitNoWriters(primaries, pause, watch));
+  KDB_RETURN_IF_ERROR(pause.End());
   shutdown.reset();
-  KDB_RETURN_IF_ERROR(status);
   KDB_RETURN_IF_ERROR(runtime_.Sleep(kLastWatch));
   for (const Primary* primary : primaries) KDB_RETURN_IF_ERROR(primary->CheckReplicas());
   return check();

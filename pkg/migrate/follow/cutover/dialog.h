@@ -12,9 +12,6 @@
 
 namespace kdb::migrate::follow {
 
-inline constexpr std::string_view kSwitchedLine =
-    "switched: the target has every write of the source, which you can now shut down";
-
 // Returns the line that tells the user how long writes will stop.
 std::string ForecastOfStop(Clock::Duration time);
 
@@ -31,15 +28,18 @@ class Dialog {
 
   // Says that the target has caught up. Returns kPrepare or kSwitch.
   absl::StatusOr<Word> AwaitRequest(Check check);
-  // Names the workers, and returns when the user wants the writes to stop.
-  absl::Status AwaitWorkers(Word asked, const Primaries& primaries, Check check);
+  // Names the workers. Returns kSwitch when the user wants the writes to stop, and kPrepare for
+  // another comparison.
+  absl::StatusOr<Word> AwaitWorkers(Word asked, const Primaries& primaries, Check check);
   // Lets the clients move, and ends the pause after the word done. `check` fails after a late
   // write.
   absl::Status AwaitConfirmation(const Primaries& primaries, Pause& pause, SteadyTime stopped,
                                  Check check);
 
-  // The user can try again: there is a terminal, or the user has typed prepare.
+  // The user can try again: a word came from a terminal, or was prepare.
   bool is_attended() const { return is_attended_; }
+  // Warns that late writes stay unseen. The last line repeats that.
+  void WarnOfBlindness(const std::string& text);
   // Prints a warning that the report repeats.
   void Warn(const std::string& text);
   std::string warnings() const;
@@ -48,13 +48,15 @@ class Dialog {
   absl::StatusOr<Word> AwaitWord(Check check);
   // Takes the words that have come. Returns the last of them that is `wanted`.
   Word Heard(std::initializer_list<Word> wanted);
+  absl::Status AwaitDone(const Primaries& primaries, Pause& pause, Check check);
   absl::Status AwaitNoWriters(const Primaries& primaries, Pause& pause, Check watch);
 
   Runtime& runtime_;
   const Options& options_;
   Meter& meter_;
   bool switches_at_once_ = options_.switches;
-  bool is_attended_ = options_.at_terminal;
+  bool is_attended_ = false;
+  std::string blindness_;
   std::set<std::string> warnings_;
 };
 

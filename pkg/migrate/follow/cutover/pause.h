@@ -41,9 +41,10 @@ class Pause {
   std::atomic<bool> is_kept_ = false;
   std::atomic<bool> reached_limit_ = false;
   std::vector<Peer> sources_;
+  std::map<std::string, Peer> replicas_;  // those that are paused; replica_renewal_ uses them
+  // The workers come last, so that they end first.
   std::vector<std::unique_ptr<Worker>> renewals_;  // one for each paused source
   std::unique_ptr<Worker> replica_renewal_;
-  std::map<std::string, Peer> replicas_;  // those that are paused; only that worker uses them
 };
 
 }  // namespace kdb::migrate::follow

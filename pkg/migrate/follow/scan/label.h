@@ -1,4 +1,4 @@
-// What the marks of an import by SCAN say in the place of a replication id.
+// The marks of an import by SCAN have a label in the place of a replication id.
 #pragma once
 
 #include <cstdint>

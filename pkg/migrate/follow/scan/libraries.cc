@@ -45,7 +45,8 @@ absl::Status RequireNoLibraries(const Start& start) {
 }
 
 absl::StatusOr<uint64_t> CopyLibraries(const Start& start,
-                                       const std::vector<SourceState>& primaries) {
+                                       const std::vector<SourceState>& primaries,
+                                       std::set<std::string>& seen) {
   CodeByName wanted;
   for (const SourceState& primary : primaries) {
     Peer source(primary.address, start.options.source_access);
@@ -54,6 +55,12 @@ absl::StatusOr<uint64_t> CopyLibraries(const Start& start,
   }
   Peer target(start.options.target, start.options.target_access);
   KDB_ASSIGN_OR_RETURN(CodeByName present, LibraryCodeOf(target));
+  for (const auto& [name, code] : wanted) seen.insert(name);
+  std::erase_if(present, [&](const auto& library) {
+    if (seen.contains(library.first)) return false;
+    start.dialog.Warn(fmt::format("only the target has the library {}", QuoteKey(library.first)));
+    return true;
+  });
   std::erase_if(wanted, [&](const auto& library) {
     const auto found = present.find(library.first);
     const bool is_equal = found != present.end() && found->second == library.second;

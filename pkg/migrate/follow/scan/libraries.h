@@ -2,15 +2,19 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
+#include <string>
 #include <vector>
 
 #include "pkg/migrate/follow/start.h"
 
 namespace kdb::migrate::follow {
 
-// Returns the number of libraries that it has loaded or deleted.
+// Returns the number of libraries that it has loaded or deleted. It deletes only those in `seen`,
+// to which it adds the names of the source's libraries.
 absl::StatusOr<uint64_t> CopyLibraries(const Start& start,
-                                       const std::vector<SourceState>& primaries);
+                                       const std::vector<SourceState>& primaries,
+                                       std::set<std::string>& seen);
 absl::Status RequireNoLibraries(const Start& start);
 
 }  // namespace kdb::migrate::follow

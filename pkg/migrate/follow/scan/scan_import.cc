@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "pkg/migrate/follow/scan/libraries.h"
@@ -18,8 +19,6 @@ namespace {
 constexpr Millis kShowInterval(200);
 constexpr Millis kStillTime(1000);
 constexpr int kMaxStoppedPasses = 5;
-constexpr char kBlindness[] =
-    "the tool cannot see writes at this source after its last pass; kdb-backup compare finds them";
 
 class ScanImport {
  public:
@@ -57,15 +56,23 @@ class ScanImport {
   }
 
   absl::Status TakeDatabases() {
+    KDB_RETURN_IF_ERROR(Retry(runtime_, [this] { return source_.Find(); }));
     std::vector<TargetDatabase*> unfinished;
     for (auto& [number, database] : databases_) {
       KDB_ASSIGN_OR_RETURN(const bool has_import, database.Examine());
-      if (has_import) unfinished.push_back(&database);
+      if (!has_import) continue;
+      unfinished.push_back(&database);
+      KDB_ASSIGN_OR_RETURN(const int64_t keys, database.CountKeys());
+      if (options_.restarts && source_.KeysIn(number) == 0 && std::cmp_greater(keys, kLanes)) {
+        return absl::FailedPreconditionError(fmt::format(
+            "the source has no keys in database {}, so the target may have the only copy; if "
+            "nobody needs that copy, run kdb-backup import --abandon first",
+            number));
+      }
     }
     const bool takes_all = options_.databases.takes_all();
     if (takes_all && unfinished.empty()) KDB_RETURN_IF_ERROR(RequireNoLibraries(start_));
     for (TargetDatabase* database : unfinished) KDB_RETURN_IF_ERROR(database->Adopt());
-    KDB_RETURN_IF_ERROR(Retry(runtime_, [this] { return source_.Find(); }));
     KDB_RETURN_IF_ERROR(
         Retry(runtime_, [this] { return RequireDump(source_.primaries()[0]->NewPeer()); }));
     // Without --db, the marks of database 0 also stand for the libraries.
@@ -127,17 +134,21 @@ class ScanImport {
 
   absl::Status CutOver() {
     const auto keep_claims = [this] { return scanner_.KeepClaims(); };
-    KDB_ASSIGN_OR_RETURN(const Dialog::Word asked, start_.dialog.AwaitRequest(keep_claims));
-    start_.meter.Enter(Phase::kComparing);
-    KDB_RETURN_IF_ERROR(RunPass(Pass::kInterim, "repaired"));
-    const std::string obstacle = ObstacleToPause();
-    runtime_.Say(ForecastOfStop(ForecastTime()));
-    if (!obstacle.empty()) {
-      runtime_.Say(fmt::format(
-          "warning: the tool will not pause the source, because {}; stop all writers yourself",
-          obstacle));
-    }
-    KDB_RETURN_IF_ERROR(start_.dialog.AwaitWorkers(asked, source_.primaries(), keep_claims));
+    KDB_ASSIGN_OR_RETURN(Dialog::Word asked, start_.dialog.AwaitRequest(keep_claims));
+    std::string obstacle;
+    do {
+      start_.meter.Enter(Phase::kComparing);
+      KDB_RETURN_IF_ERROR(RunPass(Pass::kInterim, "repaired"));
+      obstacle = ObstacleToPause();
+      runtime_.Say(ForecastOfStop(ForecastTime()));
+      if (!obstacle.empty()) {
+        runtime_.Say(fmt::format(
+            "warning: the tool will not pause the source, because {}; stop all writers yourself",
+            obstacle));
+      }
+      KDB_ASSIGN_OR_RETURN(asked,
+                           start_.dialog.AwaitWorkers(asked, source_.primaries(), keep_claims));
+    } while (asked == Dialog::Word::kPrepare);
 
     const SteadyTime stopped = runtime_.clock().Now();
     const absl::Status status = RepairStopped(/*pauses=*/obstacle.empty());
@@ -151,9 +162,8 @@ class ScanImport {
   absl::Status RepairStopped(bool pauses) {
     start_.meter.Enter(Phase::kPausing);
     KDB_RETURN_IF_ERROR(Retry(runtime_, [this] { return source_.Find(); }));
-    for (const Primary* primary : source_.primaries()) {
-      KDB_RETURN_IF_ERROR(primary->CheckReplicas());
-    }
+    promotion_ = RequireNoPromotion(source_.primaries());
+    KDB_RETURN_IF_ERROR(promotion_);
     pause_.emplace(runtime_, source_.primaries(), options_.max_pause);
     if (pauses) KDB_RETURN_IF_ERROR(pause_->Begin().status());
     std::string change;
@@ -201,7 +211,11 @@ class ScanImport {
   absl::Status Switch(SteadyTime stopped) {
     KDB_RETURN_IF_ERROR(pause_->Keep());
     NameLeftOut(/*is_final=*/true);
-    if (!source_.shows_writes()) start_.dialog.Warn(kBlindness);
+    if (!source_.shows_writes()) {
+      start_.dialog.WarnOfBlindness(
+          "the tool cannot see writes at this source after its last pass; kdb-backup compare finds "
+          "them");
+    }
     for (auto& [number, database] : databases_) KDB_RETURN_IF_ERROR(database.Release());
     ending_ = Ending::kUnconfirmed;
     const auto check = [this]() -> absl::Status {
@@ -211,16 +225,12 @@ class ScanImport {
       return absl::AbortedError(change + " since the last pass; a client may still use the source");
     };
     KDB_RETURN_IF_ERROR(check());
-    KDB_RETURN_IF_ERROR(
-        start_.dialog.AwaitConfirmation(source_.primaries(), *pause_, stopped, check));
-    runtime_.Say(source_.shows_writes()
-                     ? std::string(kSwitchedLine)
-                     : fmt::format("switched: the target had every write, but {}", kBlindness));
-    return absl::OkStatus();
+    return start_.dialog.AwaitConfirmation(source_.primaries(), *pause_, stopped, check);
   }
 
   bool TryAgain(const absl::Status& failure) {
-    if (!start_.dialog.is_attended() || ending_ != Ending::kRejected) return false;
+    if (!start_.dialog.is_attended() || ending_ != Ending::kRejected || !promotion_.ok())
+      return false;
     if (!runtime_.Sleep(Millis(0)).ok() || (pause_ && !pause_->End().ok())) return false;
     pause_.reset();
     ending_ = Ending::kStopped;
@@ -238,6 +248,7 @@ class ScanImport {
   Scanner scanner_{start_, source_, databases_};
   Scanner::Report last_;
   std::atomic<SteadyTime> copied_ = runtime_.clock().Now();  // the target has all earlier writes
+  absl::Status promotion_;
   std::optional<Pause> pause_;
   Ending ending_ = Ending::kStopped;  // if it fails now
 };

@@ -136,9 +136,70 @@ TEST_F(ScanImportTest, ARepairThatArrivesLateChangesNothing) {
 
 TEST_F(ScanImportTest, ASourceThatRestartsEmptyDeletesNothing) {
   At("caught up", [&] { RestartEmpty(); });
-  ExpectEnding(Ending::kNeedsRestart, "has only 0 keys, but the target has 1");
-  ExpectEnding(Ending::kNeedsRestart, "has only 0 keys");
+  ExpectEnding(Ending::kNeedsRestart, "has only 0 of 1 keys in database 0");
+  ExpectEnding(Ending::kNeedsRestart, "to use the target as it is");
+  options_.restarts = true;
+  ExpectEnding(Ending::kStopped, "no keys in database 0");
   EXPECT_EQ(target_.Content()["0/k"], "old");
+}
+
+TEST_F(ScanImportTest, NeitherAnOldHistoryNorAnotherDatabaseHidesARestart) {
+  At("caught up", [&] {
+    RestartEmpty();
+    source_.info += "master_replid2:first\n";
+    source_.data.databases[1]["cache"].text = "refilled";
+  });
+  ExpectEnding(Ending::kNeedsRestart, "has only 0 of 1 keys");
+}
+
+TEST_F(ScanImportTest, ACommandThatOnlyTheSourceKnowsMayWrite) {
+  RefusePause();
+  const auto flagged = [](const char* flag) {
+    return RespArray({RespArray({RespText("name"), RespNumber(2), RespArray({RespText(flag)})})});
+  };
+  source_.scripted["COMMAND INFO json.get"] = flagged("readonly");
+  source_.scripted["COMMAND INFO increx"] = flagged("write");
+  At("clients may move",
+     [&] { source_.info += "cmdstat_json.get:calls=5,usec=1\ncmdstat_increx:calls=2,usec=1\n"; });
+  ExpectEnding(Ending::kUnconfirmed, "has run 2 write commands");
+}
+
+TEST_F(ScanImportTest, ABlockingPopIsAWriteOnlyIfItChangesSomething) {
+  for (const int changes : {0, 1}) {
+    target_.data.databases[0].clear();
+    source_.info = "run_id:one\nrdb_changes_since_last_save:0\n";
+    At("clients may move", [&] {
+      source_.info = fmt::format(
+          "run_id:one\nrdb_changes_since_last_save:{}\ncmdstat_brpop:calls=1,usec=1\n", changes);
+      runtime_->word = "done";
+    });
+    ExpectEnding(changes == 0 ? Ending::kSwitched : Ending::kUnconfirmed, "");
+  }
+}
+
+TEST_F(ScanImportTest, EachPrepareRunsAPass) {
+  options_.switches = false;
+  At("caught up", [&] { runtime_->word = "prepare"; });
+  At("prepared", [&] {
+    source_.Do("SET k new");
+    runtime_->word = "prepare";
+    At("prepared", [&] {
+      EXPECT_EQ(target_.Content()["0/k"], "new");
+      runtime_->word = "switch";
+    });
+  });
+  ExpectSwitch();
+}
+
+TEST_F(ScanImportTest, AFullDatabaseCanBeAbandoned) {
+  Choose("0=2");
+  At("caught up", [&] {
+    source_.Do("SET k new");
+    target_.fate = [](const auto&) { return Fate::kFull; };
+  });
+  ExpectEnding(Ending::kStopped, "the target is full: OOM");
+  ASSERT_EQ(Abandon(options_, *runtime_), absl::OkStatus());
+  EXPECT_THAT(target_.Content(), ::testing::IsEmpty());
 }
 
 TEST_F(ScanImportTest, ARestartDuringARepairDeletesNothing) {
@@ -146,7 +207,7 @@ TEST_F(ScanImportTest, ARestartDuringARepairDeletesNothing) {
     source_.Do("SET k new");
     source_.on_dump = [&](const std::string&) { RestartEmpty(); };
   });
-  ExpectEnding(Ending::kNeedsRestart, "has only 0 keys");
+  ExpectEnding(Ending::kNeedsRestart, "has only 0 of 1 keys");
   EXPECT_EQ(target_.Content()["0/k"], "old");
 }
 
@@ -200,9 +261,13 @@ TEST_F(ScanImportTest, AbandonNeedsTheSameChoice) {
   LeaveUnfinished();
   Options all = options_;
   all.databases = {};
+  target_.hold = "60";
   ASSERT_EQ(Abandon(all, *runtime_), absl::OkStatus());
+  all.databases = DatabaseChoice::Parse({{"7=2"}}, UINT64_MAX).value();
+  ASSERT_EQ(Abandon(all, *runtime_), absl::OkStatus());
+  EXPECT_EQ(target_.hold, "60");
   EXPECT_EQ(target_.Content()["2/k"], "old");
-  EXPECT_THAT(runtime_->said, HasSubstr("repeat its --db"));
+  EXPECT_THAT(runtime_->said, HasSubstr("pass --db 0=2"));
   ASSERT_EQ(Abandon(options_, *runtime_), absl::OkStatus());
   EXPECT_THAT(target_.Content(), ::testing::IsEmpty());
 }

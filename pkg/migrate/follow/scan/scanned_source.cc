@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "pkg/base/crc32c.h"
+#include "pkg/migrate/compare/compare.h"
 #include "pkg/migrate/follow/discovery.h"
 
 namespace kdb::migrate::follow {
@@ -66,35 +67,51 @@ absl::Status ScannedSource::FindOtherDatabase() {
                   *other_database_));
 }
 
-// The target may have the only copy of the data. A flush at the same server is followed.
+uint64_t ScannedSource::KeysIn(uint64_t database) const {
+  uint64_t keys = 0;
+  for (const compare::Source& source : servers_) {
+    if (database < source.server->counts().size()) keys += source.server->counts()[database];
+  }
+  return keys;
+}
+
+// The target may have the only copy of the data. A flush at a known server is followed. A server
+// that has loaded an old file keeps its replication id, so only its run id shows the restart.
 absl::Status ScannedSource::RequireData() {
+  const auto require = [](int64_t keys, int64_t before, const std::string& where) {
+    if (keys >= before - before / 10) return absl::OkStatus();
+    return absl::DataLossError(fmt::format(
+        "the source has restarted or was replaced, and has only {} of {} keys {}. The import has "
+        "deleted nothing; to use the target as it is, delete the keys {}* in its databases",
+        keys, before, where, compare::kOffsetKeyPrefix));
+  };
   uint32_t servers = 0;
-  bool has_failed_over = true;
+  bool are_known = true;
+  std::map<std::string, int64_t> keys_by_slots;
   for (const SourceState& state : states_) {
     servers = ExtendCrc32c(servers, state.run_id + ";");
-    has_failed_over &=
-        histories_.contains(state.history) || histories_.contains(state.former_history);
-  }
-  int64_t source_keys = 0, target_keys = 0;
-  for (auto& [number, database] : databases_) {
-    if (has_failed_over || !database.is_claimed() || database.servers() == servers) continue;
-    KDB_ASSIGN_OR_RETURN(const int64_t keys, database.CountKeys());
-    target_keys += keys;
+    int64_t& keys = keys_by_slots[state.slots];
     for (const compare::Source& source : servers_) {
-      const std::vector<uint64_t>& counts = source.server->counts();
-      if (number < counts.size()) source_keys += static_cast<int64_t>(counts[number]);
+      if (source.server->id() == state.run_id)
+        keys = static_cast<int64_t>(source.server->counts()[0]);
     }
+    if (run_ids_.contains(state.run_id)) continue;
+    are_known = false;
+    if (states_.size() == 1 || !keys_by_slots_.contains(state.slots)) continue;
+    KDB_RETURN_IF_ERROR(require(keys, keys_by_slots_[state.slots], "at " + state.address));
   }
-  if (source_keys < target_keys - target_keys / 10) {
-    return absl::DataLossError(
-        fmt::format("the source has restarted or was replaced, and has only {} keys, but the "
-                    "target has {}; the import has deleted none of them",
-                    source_keys, target_keys));
+  for (auto& [number, database] : databases_) {
+    // A resumed database may come from servers that this run has never seen.
+    const bool is_followed = are_known && database.servers() == servers_checksum_;
+    if (is_followed || !database.is_claimed() || database.servers() == servers) continue;
+    KDB_ASSIGN_OR_RETURN(const int64_t before, database.CountKeys());
+    KDB_RETURN_IF_ERROR(require(static_cast<int64_t>(KeysIn(number)), before,
+                                fmt::format("in database {}", number)));
   }
   for (auto& [number, database] : databases_) database.set_servers(servers);
-  for (const SourceState& state : states_) {
-    if (!state.history.empty()) histories_.insert(state.history);
-  }
+  for (const SourceState& state : states_) run_ids_.insert(state.run_id);
+  servers_checksum_ = servers;
+  keys_by_slots_ = std::move(keys_by_slots);
   return absl::OkStatus();
 }
 
@@ -109,9 +126,12 @@ void ScannedSource::RememberPrimaries() {
     std::vector<std::string> replicas = state.relatives;
     std::erase_if(replicas, [&](const std::string& address) {
       const auto [known, is_new] = replica_answers_.emplace(address, false);
-      Peer replica = primaries_[i].NewPeer(address);
-      if (is_new) known->second = Inspect(replica).ok();
-      return !known->second;
+      if (!is_new) return !known->second;
+      Peer peer = primaries_[i].NewPeer(address);
+      const absl::StatusOr<SourceState> replica = Inspect(peer);
+      if (replica.ok()) run_ids_.insert(replica->run_id);
+      known->second = replica.ok();
+      return !replica.ok();
     });
     primaries_[i].RememberReplicas(replicas);
   }
@@ -136,9 +156,8 @@ absl::StatusOr<std::string> ScannedSource::DescribeChange() {
     if (now.run_id != before.run_id || !now.is_primary || now.slots != before.slots) {
       return fmt::format("source {} has restarted, failed over or moved slots", now.address);
     }
-    if (shows_writes() && now.write_calls != before.write_calls) {
-      return fmt::format("source {} has run {} write commands", now.address,
-                         now.write_calls.value_or(0) - before.write_calls.value_or(0));
+    if (const int64_t writes = now.WritesSince(before); shows_writes() && writes != 0) {
+      return fmt::format("source {} has run {} write commands", now.address, writes);
     }
   }
   return "";

@@ -31,6 +31,7 @@ class ScannedSource {
   const std::vector<compare::Source>& servers() const { return servers_; }
   compare::Server& target() const { return *target_; }
   Primaries primaries() const;
+  uint64_t KeysIn(uint64_t database) const;
   // A database with keys that the import leaves out.
   std::optional<uint64_t> other_database() const { return other_database_; }
 
@@ -52,8 +53,10 @@ class ScannedSource {
   std::unique_ptr<compare::Server> target_;
   std::vector<Peer> watchers_;     // for each state
   std::deque<Primary> primaries_;  // the first ones belong to states_; a pause may use the others
-  std::set<std::string> histories_;
-  std::map<std::string, bool> replica_answers_;  // by address
+  std::set<std::string> run_ids_;  // of the primaries and replicas that this run has seen
+  uint32_t servers_checksum_ = 0;
+  std::map<std::string, int64_t> keys_by_slots_;  // of the primaries of a Redis Cluster
+  std::map<std::string, bool> replica_answers_;   // by address
   std::optional<uint64_t> other_database_;
 };
 

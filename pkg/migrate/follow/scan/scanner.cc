@@ -68,7 +68,8 @@ absl::StatusOr<Scanner::Report> Scanner::TryPass(Pass pass, uint64_t& repairs) {
   KDB_RETURN_IF_ERROR(source_.Find());
   copier_.TakeObstacles();
   if (start_.options.databases.takes_all()) {
-    KDB_ASSIGN_OR_RETURN(const uint64_t libraries, CopyLibraries(start_, source_.states()));
+    KDB_ASSIGN_OR_RETURN(const uint64_t libraries,
+                         CopyLibraries(start_, source_.states(), libraries_));
     repairs += libraries;
   }
   std::map<uint64_t, KeyCopier::Names> suspects;

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 
 #include "pkg/migrate/compare/compare.h"
@@ -15,7 +16,7 @@ enum class Pass : uint8_t {
   kFirst,
   kInterim,    // leaves huge keys to a later pass
   kLast,       // reads each repaired key again
-  kConfirming  // does so too, and repairs only keys that certainly differ
+  kConfirming  // like kLast, but repairs only keys that certainly differ
 };
 
 // Not thread-safe.
@@ -49,6 +50,7 @@ class Scanner {
   ScannedSource& source_;
   TargetDatabases& databases_;
   KeyCopier copier_;
+  std::set<std::string> libraries_;  // the source has had them
 };
 
 }  // namespace kdb::migrate::follow

@@ -7,7 +7,6 @@
 
 #include "pkg/base/crc32c.h"
 #include "pkg/migrate/follow/abandon.h"
-#include "pkg/migrate/follow/cutover/clients.h"
 #include "pkg/migrate/follow/ledger_sink.h"
 
 namespace kdb::migrate::follow {
@@ -77,7 +76,7 @@ absl::StatusOr<bool> TargetDatabase::Examine() {
         number(), label && !label->takes_all() ? " with its --db" : ""));
   }
   if (!options_.restarts) KDB_RETURN_IF_ERROR(RequireResumable(marks));
-  KDB_RETURN_IF_ERROR(RequireNoOtherWriter());
+  KDB_RETURN_IF_ERROR(other_writers_.RequireNone());
   return true;
 }
 
@@ -125,22 +124,6 @@ absl::Status TargetDatabase::KeepClaim() {
   return Write([](CommandSink&) { return absl::OkStatus(); });
 }
 
-absl::Status TargetDatabase::RequireNoOtherWriter() {
-  if (!lists_clients_) return absl::OkStatus();
-  const auto writers = RetryFor(runtime_, [this] { return ListOtherWriters(peer_); });
-  if (absl::IsFailedPrecondition(writers.status())) {
-    lists_clients_ = false;
-    runtime_.Say(fmt::format("warning: cannot look for other writers in database {}: {}", number(),
-                             MessageOf(writers.status())));
-    return absl::OkStatus();
-  }
-  if (!writers.ok() || writers->empty()) return writers.status();
-  return absl::FailedPreconditionError(
-      fmt::format("these clients write to database {} of the target, where the import would "
-                  "overwrite their data: {}; disconnect them, or choose another database with --db",
-                  number(), NameClients(*writers)));
-}
-
 absl::Status TargetDatabase::RequireNoEviction() {
   KDB_ASSIGN_OR_RETURN(const Answer info,
                        RetryFor(runtime_, [this] { return peer_.CallOrError({"INFO"}); }));
@@ -150,7 +133,7 @@ absl::Status TargetDatabase::RequireNoEviction() {
 }
 
 absl::Status TargetDatabase::RequireUndisturbed() {
-  KDB_RETURN_IF_ERROR(RequireNoOtherWriter());
+  KDB_RETURN_IF_ERROR(other_writers_.RequireNone());
   return RequireNoEviction();
 }
 

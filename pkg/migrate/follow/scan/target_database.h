@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
+#include "pkg/migrate/follow/cutover/clients.h"
 #include "pkg/migrate/follow/ledger.h"
 #include "pkg/migrate/follow/scan/label.h"
 #include "pkg/migrate/follow/start.h"
@@ -39,7 +40,7 @@ class TargetDatabase {
   absl::Status KeepClaim();
   // Fails if another client writes here, or if the database has evicted keys.
   absl::Status RequireUndisturbed();
-  // Leaves out the marks.
+  // Leaves out the marks if the database is claimed.
   absl::StatusOr<int64_t> CountKeys();
   // Checks that the marks are still there, and deletes them.
   absl::Status Release();
@@ -47,7 +48,6 @@ class TargetDatabase {
  private:
   absl::Status RequireEmpty();
   absl::Status RequireResumable(const std::vector<Mark>& marks) const;
-  absl::Status RequireNoOtherWriter();
   absl::Status RequireNoEviction();
   int64_t NowMicros() const { return runtime_.clock().WallMillis() * 1000; }
 
@@ -56,10 +56,10 @@ class TargetDatabase {
   const uint32_t source_checksum_;  // of its address
   Ledger ledger_;
   Peer peer_;
+  OtherWriters other_writers_{runtime_, options_, ledger_.home()};
   Label label_;
   int64_t offset_ = 0;
   bool is_claimed_ = false;
-  bool lists_clients_ = true;
   std::optional<Evictions> evictions_;  // at the first look
   SteadyTime next_renewal_;
 };
