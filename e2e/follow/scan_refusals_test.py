@@ -44,7 +44,7 @@ def source_restarts_empty(stage):
     source = without_commands(stage, port=source.port)
     source.do("SET new 1")
     tool.enter("prepare")
-    tool.ends(NEEDS_RESTART, "has restarted", "deleted none", "--restart")
+    tool.ends(NEEDS_RESTART, "has restarted", "deleted nothing", "--restart")
     stage.follow(source, "--switch").ends(NEEDS_RESTART, "has restarted")
     expect("the target's keys", stage.ours.run("EXISTS", *range(1, 501)), b":500")
     stage.finish(source, stage.follow(source, "--restart"))
@@ -176,7 +176,7 @@ def target_is_in_use(stage):
 
 
 def client_moves_too_early(stage):
-    """No repair, resumption or restart may delete what it wrote."""
+    """No repair, resumption, --restart or --abandon may delete what it wrote."""
     source = stage.source()
     source.do("SET a theirs")
     tool = stage.caught_up(source, *INTO_2)
@@ -186,6 +186,7 @@ def client_moves_too_early(stage):
     tool.ends(STOPPED, "these clients write to database 2", "mset")
     for flags in ((), ("--restart",)):
         stage.follow(source, *INTO_2, *flags).ends(STOPPED, "these clients write to database 2")
+    finish_tool(start_tool(stage.test, "import", "--abandon", "--to", stage.to, *INTO_2), 1, "mset")
     expect("the client's values", client.run("MGET", "a", "b"), [b"mine", b"mine"])
 
 
@@ -229,13 +230,13 @@ def target_evicts_from_a_file(stage):
 
 
 def shutdown_in_the_pause(stage):
-    """No write can follow, so it counts as `done`. The same holds with PSYNC."""
+    """It counts as `done`. The same holds with PSYNC."""
     for source in (without_commands(stage), stage.source()):
         stage.empty()
         source.do("SET a 1")
         tool = stage.follow(source, "--switch").prints(MAY_MOVE)
         shut_down(source)
-        tool.ends(SWITCHED, "shut down during its pause")
+        tool.ends(SWITCHED, "as after a shutdown")
         expect("the target's keys", stage.ours.run("KEYS", "*"), [b"a"])
 
 
@@ -259,17 +260,25 @@ def skipped_keys(stage):
     expect("the target's keys", stage.ours.run("KEYS", "*"), [b"good"])
 
 
+def abandoned_when_full(stage):
+    with limited(stage, "refuse") as source:
+        stage.follow(source, *INTO_2, "--switch").ends(STOPPED, "OOM", "--abandon")
+        finish_tool(start_tool(stage.test, "import", "--abandon", "--to", stage.to, *INTO_2), 0, "abandoned")
+        expect("the target's databases", stage.databases(), [])
+
+
 def abandoned(stage):
     """Only the import's own --db deletes its data."""
     source = stage.source()
     source.do("SET a 1")
     stage.ours.do("SET neighbour 1")
     stage.caught_up(source, *INTO_2).kill()
-    for flags, words, databases in (((), "repeat its --db", ["db0", "db2"]), (INTO_2, "abandoned", ["db0"])):
+    for flags, words, databases in (((), "pass --db 0=2", ["db0", "db2"]), (INTO_2, "abandoned", ["db0"])):
         finish_tool(start_tool(stage.test, "import", "--abandon", "--to", stage.to, *flags), 0, words)
         expect("the target's databases", stage.databases(), databases)
 
 
 run_scenes([source_restarts_empty, source_restarts_before_the_switch, source_fails_over, replica_is_promoted, source_refuses_dump,
             source_keeps_being_written, late_write, forgotten_worker, shared_source, target_is_in_use, client_moves_too_early,
-            target_refuses, target_evicts, target_evicts_from_a_file, shutdown_in_the_pause, source_is_a_sentinel, skipped_keys, abandoned])
+            target_refuses, target_evicts, target_evicts_from_a_file, shutdown_in_the_pause, source_is_a_sentinel, skipped_keys,
+            abandoned_when_full, abandoned])

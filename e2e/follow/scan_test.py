@@ -20,12 +20,13 @@ LIBRARY = "#!lua name={0}\nredis.register_function('{0}', function() return {1} 
 SEEDS = """SET @lasting 1 EX 3600; SET @empty ''; HSET @profile a 1 b 2 c 3; HEXPIRE @profile 3600 FIELDS 1 a; SADD @numbers 1 2 3;
     ZADD @scores -inf low 0.1 some inf high; RPUSH @order a b c; SET @retyped 1; SET @deleted 1; XGROUP CREATE @idle g $ MKSTREAM;
     XADD @jobs 1 n 1; XADD @jobs 2 n 2; XADD @jobs 3 n 3; XGROUP CREATE @jobs g 0; XREADGROUP GROUP g a COUNT 2 STREAMS @jobs >;
-    XADD @claimed 1 n 1; XGROUP CREATE @claimed g 0; XREADGROUP GROUP g a STREAMS @claimed >;
+    XADD @unread 1 n 1; XADD @claimed 1 n 1; XGROUP CREATE @claimed g 0; XREADGROUP GROUP g a STREAMS @claimed >;
     XADD @retried 1 n 1; XGROUP CREATE @retried g 0; XREADGROUP GROUP g a STREAMS @retried >"""
 # These come after `prepared`, so only the last pass can find them. Most keep the key's size.
 LAST_CHANGES = """PEXPIRE @lasting 3599000; HEXPIRE @profile 3601 FIELDS 1 a; SREM @numbers 1; SADD @numbers 4; ZADD @scores 0.2 some;
-    LMOVE @order @order LEFT RIGHT; DEL @retyped @deleted; RPUSH @retyped 1; XGROUP CREATE @idle new $; XACK @jobs g 1;
-    XCLAIM @claimed g b 0 1; XREADGROUP GROUP g a STREAMS @retried 0; LSET @long 1500 0000; SET @user:7 8"""
+    LMOVE @order @order LEFT RIGHT; DEL @retyped @deleted; RPUSH @retyped 1; XGROUP CREATECONSUMER @idle g new; XACK @jobs g 1;
+    XCLAIM @claimed g b 0 1; XREADGROUP GROUP g a STREAMS @retried 0; XGROUP CREATE @unread new $;
+    LSET @long 1500 0000; SET @user:7 8"""
 
 
 class Migration(Faults):
