@@ -1,4 +1,4 @@
-"""The survivor lacks a transaction across groups, and the rescue names its keys. The new group is lost during the fill: the rescue
+"""The survivor lacks transactions across groups, and the rescue names their keys. The new group is lost during the fill: the rescue
 says so without a long wait, and resumes when that group is back."""
 
 import signal
@@ -12,6 +12,8 @@ from e2e.harness.two_groups import OK, expect
 
 LOST, LIVE = 500, 1000  # slots
 BALLAST = 32  # MiB that make the fill last until the test has stopped it
+HALVES = 8  # the keys' checksums choose the executing group, and each group must execute some
+UNKNOWN_KEYS = "its keys in the lost group are not known"
 
 
 def transfer(client, name):
@@ -20,6 +22,19 @@ def transfer(client, name):
     commands = [("MULTI",), *(("SET", key, "v") for key in keys), ("EXEC",)]
     wait_for("a transaction across groups", lambda: client.pipeline(commands)[-1] == [OK, OK], 30)
     return keys
+
+
+def check_keys(text, halves, whole):
+    """If the lost group has executed a transaction, the live group knows only its own key."""
+    are_complete = set()
+    for lost, live in halves:
+        lines = [line for line in text.splitlines() if f'"{live}"' in line]
+        expect(f"the lines with {live} in {text}", len(lines), 1)
+        is_complete = UNKNOWN_KEYS not in lines[0]
+        expect(f"{lost} in {lines[0]}", f'"{lost}"' in lines[0], is_complete)
+        are_complete.add(is_complete)
+    expect(f"the kinds of lines in {text}", are_complete, {True, False})
+    expect(f"the whole transaction in {text}", [f'"{key}"' in text for key in whole], [False, False])
 
 
 def rescues(test):
@@ -34,7 +49,7 @@ def rescues(test):
             wait_for("the first transaction in the survivor", lambda: behind.metric("kdb_apply_keys") == BALLAST + 1, 30)
             behind.signal(signal.SIGTERM)
             behind.process.wait(60)
-            half = transfer(client, "half")
+            halves = [transfer(client, f"half{n}") for n in range(HALVES)]
             kill(lost)
             start([behind])
             await_no_leader(cluster, gid)
@@ -52,8 +67,9 @@ def rescues(test):
             printed = cluster.ctl(*args)
             check_end(cluster, [gid])
             for text in (said, printed):
-                expect(f"the keys in {text}", [f'"{key}"' in text for key in half + whole], [True, True, False, False])
-            expect("the keys' values", client.run("MGET", *half, *whole), [None, b"v", b"v", b"v"])
+                check_keys(text, halves, whole)
+            for half in halves:
+                expect("the keys' values", client.run("MGET", *half, *whole), [None, b"v", b"v", b"v"])
 
 
 run(rescues)
