@@ -36,9 +36,9 @@ absl::StatusOr<limitspb::SetReply> SendLimit(Scope& scope, uint32_t database, ui
 Outcome LimitError(uint32_t database, const absl::Status& error) {
   if (absl::IsUnimplemented(error)) {
     return Fail("UpgradeNeeded",
-                "spec.databases needs release 0.8.0 in all servers, or 0.9.0 for EvictAny and "
-                "EvictVolatile: set a newer "
-                "spec.image, or wait for the rolling restart to end (" +
+                "spec.databases needs release 0.8.0 in all servers, and a finalized 0.9.0 for "
+                "EvictAny and EvictVolatile: set a newer spec.image, wait for the rolling restart "
+                "to end, or finalize the upgrade (" +
                     std::string(error.message()) + ")");
   }
   const std::string text = fmt::format("database {}: {}", database, std::string(error.message()));
