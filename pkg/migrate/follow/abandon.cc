@@ -37,7 +37,7 @@ absl::StatusOr<bool> EmptyUnfinishedImport(const Options& options, Runtime& runt
     KDB_RETURN_IF_ERROR(OtherWriters(runtime, options, database).RequireNone());
   }
   // A full database refuses that, and each write of an earlier run too.
-  const absl::StatusOr<bool> is_ours = ledger.TakeOver("the target was being emptied");
+  absl::StatusOr<bool> is_ours = ledger.TakeOver("the target was being emptied");
   if (!IsFull(is_ours.status()) && !is_ours.value_or(false)) return is_ours;
   KDB_ASSIGN_OR_RETURN(marks, ledger.Read());
   if (marks.empty()) return false;
