@@ -147,7 +147,9 @@ absl::StatusOr<Stop::Cause> AdmitToFull(Call& call, uint8_t database, const Data
   KDB_RETURN_IF_ERROR(NoteKeysBefore(call.env, database));
   if (!growth.removed[database] && !growth.added[database]) {
     growth.added[database] = !FitsAWorkersUpdate(call);
-    KDB_ASSIGN_OR_RETURN(const bool updates, WritesExistingHash(call, growth.rev_before));
+    // Before the first growing command, the op has created no hash, but may have set an expiry.
+    const uint64_t rev = growth.overfilled[database] ? growth.rev_before : UINT64_MAX;
+    KDB_ASSIGN_OR_RETURN(const bool updates, WritesExistingHash(call, rev));
     if (updates) growth.updated.set(database);
   }
   growth.overfilled.set(database);

@@ -81,6 +81,7 @@ TEST_F(DrainingTest, OnlyAHashThatIsOlderThanTheOpMakesAnUpdate) {
             "done");
   EXPECT_EQ(Outcome({"SADD queues q", "HSET job2 a b", "HSET job2 a c", "ZADD later 1 job2"}),
             "-OOM");
+  EXPECT_EQ(Outcome({"EXPIRE job 60", "HSET job state done"}), "done");
 }
 
 TEST_F(DrainingTest, WorkersWaitForAMeasurementBeforeHalfTheLimitMore) {
