@@ -79,6 +79,48 @@ def source_fails_over(stage):
     expect("equal keys", expect_same_contents([first], stage.ours), 499)
 
 
+def emptied_replica_takes_over(stage):
+    """The replica keeps its run id, but has copied a primary that restarted empty."""
+    source = stage.source()
+    replica = stage.replica_of(source)
+    source.repeat(500, "'set', n, n")
+    tool = stage.caught_up(restricted(NO_PSYNC, source, replica))
+    wait_for("the replica's keys", lambda: replica.run("DBSIZE") == b":500", 30)
+    shut_down(source)
+    source = stage.source(port=source.port)
+    wait_for("the emptied replica", lambda: replica.run("DBSIZE") == b":0", 30)
+    shut_down(source)
+    replica.do("REPLICAOF NO ONE")
+    tool.enter("prepare")
+    tool.ends(NEEDS_RESTART, "deleted nothing")
+    expect("the target's keys", stage.ours.run("EXISTS", *range(1, 501)), b":500")
+
+
+def unseen_replica_takes_over(stage):
+    """A managed service hides its replicas. The new primary has the whole history, so its deletions are real."""
+    source = stage.source()
+    stage.replica_of(source)  # the first replica changes the replication id
+    source.repeat(500, "'set', n, n")
+    tool = stage.caught_up(restricted(NO_PSYNC, source))
+    successor = stage.replica_of(source)
+    restricted(NO_PSYNC, successor)
+    source.repeat(400, "'del', n")
+    source.do(f"FAILOVER TO 127.0.0.1 {successor.port}")
+    wait_for("the failover", lambda: info(source, "replication").get("master_link_status") == "up", 30)
+    stage.finish(successor, tool)
+    expect("equal keys", expect_same_contents([successor], stage.ours), 100)
+
+
+def library_is_dropped_between_runs(stage):
+    source = without_commands(stage)
+    source.run("FUNCTION", "LOAD", "#!lua name=old\nredis.register_function('f', function() return 1 end)")
+    stage.caught_up(source).kill()
+    source.do("FUNCTION DELETE old")
+    stage.follow(source, "--switch").ends(STOPPED, "only the target has the library", "FUNCTION DELETE")
+    stage.ours.do("FUNCTION DELETE old; PING")  # otherwise this client counts as a writer
+    stage.finish(source, stage.follow(source))
+
+
 def replica_is_promoted(stage):
     source = stage.source()
     replica = stage.replica_of(source)
@@ -267,6 +309,16 @@ def abandoned_when_full(stage):
         expect("the target's databases", stage.databases(), [])
 
 
+def abandoned_beside_a_writer(stage):
+    """The refusal for one database leaves the others too."""
+    source, flags = stage.source(), ("--db", "0=2,1=3")
+    source.do("SET a 1; SELECT 1; SET b 1")
+    stage.caught_up(source, *flags).kill()
+    client_of(stage, 3).do("SET mine 1")
+    finish_tool(start_tool(stage.test, "import", "--abandon", "--to", stage.to, *flags), 1, "write to database 3")
+    expect("the target's databases", stage.databases(), ["db2", "db3"])
+
+
 def abandoned(stage):
     """Only the import's own --db deletes its data."""
     source = stage.source()
@@ -278,7 +330,8 @@ def abandoned(stage):
         expect("the target's databases", stage.databases(), databases)
 
 
-run_scenes([source_restarts_empty, source_restarts_before_the_switch, source_fails_over, replica_is_promoted, source_refuses_dump,
+run_scenes([source_restarts_empty, source_restarts_before_the_switch, source_fails_over, emptied_replica_takes_over,
+            unseen_replica_takes_over, library_is_dropped_between_runs, replica_is_promoted, source_refuses_dump,
             source_keeps_being_written, late_write, forgotten_worker, shared_source, target_is_in_use, client_moves_too_early,
             target_refuses, target_evicts, target_evicts_from_a_file, shutdown_in_the_pause, source_is_a_sentinel, skipped_keys,
-            abandoned_when_full, abandoned])
+            abandoned_when_full, abandoned_beside_a_writer, abandoned])

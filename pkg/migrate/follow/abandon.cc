@@ -26,17 +26,23 @@ std::string ChoiceOf(const DatabaseChoice& databases, uint8_t home) {
   return "";
 }
 
+absl::Status RequireNoWriters(const Options& options, Runtime& runtime,
+                              const redis::DatabaseSet& databases) {
+  for (uint8_t database = 0; database < redis::kDatabases; ++database) {
+    if (!databases[database]) continue;
+    KDB_RETURN_IF_ERROR(OtherWriters(runtime, options, database).RequireNone());
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 // The marks go last, so an interrupted run can be repeated.
 absl::StatusOr<bool> EmptyUnfinishedImport(const Options& options, Runtime& runtime,
                                            Ledger& ledger) {
   KDB_ASSIGN_OR_RETURN(std::vector<Mark> marks, ledger.Read());
-  for (uint8_t database = 0; database < redis::kDatabases; ++database) {
-    if (!DatabasesOf(marks)[database]) continue;
-    KDB_RETURN_IF_ERROR(OtherWriters(runtime, options, database).RequireNone());
-  }
-  // A full database refuses that, and each write of an earlier run too.
+  KDB_RETURN_IF_ERROR(RequireNoWriters(options, runtime, DatabasesOf(marks)));
+  // A database far above its limit refuses the take-over, and each copy of an earlier run too.
   absl::StatusOr<bool> is_ours = ledger.TakeOver("the target was being emptied");
   if (!IsFull(is_ours.status()) && !is_ours.value_or(false)) return is_ours;
   KDB_ASSIGN_OR_RETURN(marks, ledger.Read());
@@ -62,7 +68,8 @@ absl::StatusOr<bool> EmptyUnfinishedImport(const Options& options, Runtime& runt
 
 absl::Status Abandon(const Options& options, Runtime& runtime) {
   KDB_RETURN_IF_ERROR(options.target_access.dial(options.target).status());
-  bool has_emptied = false;
+  std::vector<uint8_t> homes;
+  redis::DatabaseSet written;
   // FLUSHALL removes the marks of an import with PSYNC, but not its expiry pause.
   bool may_own_hold = options.databases.takes_all();
   for (uint8_t database = 0; database < redis::kDatabases; ++database) {
@@ -70,7 +77,7 @@ absl::Status Abandon(const Options& options, Runtime& runtime) {
     Ledger ledger(runtime, options.target, options.target_access, options.run_id, database);
     KDB_ASSIGN_OR_RETURN(const std::vector<Mark> marks, ledger.Read());
     if (marks.empty()) continue;
-    if (Label::Of(marks[0]) && !has_emptied) may_own_hold = false;
+    if (Label::Of(marks[0]) && homes.empty()) may_own_hold = false;
     const std::string choice = ChoiceOf(marks[0], database);
     if (choice != ChoiceOf(options.databases, database)) {
       runtime.Say(
@@ -78,11 +85,17 @@ absl::Status Abandon(const Options& options, Runtime& runtime) {
                       database, choice.empty() ? "leave --db out" : "pass " + choice));
       continue;
     }
-    KDB_RETURN_IF_ERROR(EmptyUnfinishedImport(options, runtime, ledger).status());
-    has_emptied = true;
+    homes.push_back(database);
+    written |= DatabasesOf(marks);
   }
-  runtime.Say(has_emptied ? "abandoned: the import's data is deleted"
-                          : "the target has no such unfinished import, and keeps its data");
+  // A refusal comes before the first deletion.
+  if (homes.size() > 1) KDB_RETURN_IF_ERROR(RequireNoWriters(options, runtime, written));
+  for (const uint8_t home : homes) {
+    Ledger ledger(runtime, options.target, options.target_access, options.run_id, home);
+    KDB_RETURN_IF_ERROR(EmptyUnfinishedImport(options, runtime, ledger).status());
+  }
+  runtime.Say(homes.empty() ? "the target has no such unfinished import, and keeps its data"
+                            : "abandoned: the import's data is deleted");
   if (!may_own_hold) return absl::OkStatus();
   KDB_ASSIGN_OR_RETURN(const bool has_released,
                        Hold(runtime, options.target, options.target_access).ReleaseLeftover());

@@ -97,11 +97,17 @@ absl::Status Ledger::Create(Mark mark) {
 
 absl::StatusOr<bool> Ledger::TakeOver(const std::string& obstacle) {
   if (obstacle.empty()) ++doubts_;  // the earlier run's data stays, and it may have missed a reply
-  KDB_RETURN_IF_ERROR(Rewrite([&](std::optional<Mark>& mark) {
+  const auto take = [&](std::optional<Mark>& mark) {
     if (mark) mark->owner = owner_;
     if (mark && !obstacle.empty()) mark->obstacle = obstacle;
     return absl::OkStatus();
-  }));
+  };
+  // A full database admits a transaction that deletes. The same transaction writes the mark again.
+  Write deletion;
+  deletion.request = Encode({"DEL", MarkKey(0)});
+  deletion.database = home();
+  const Write* const writes[] = {&deletion};
+  KDB_RETURN_IF_ERROR(Rewrite(take, writes));
   KDB_ASSIGN_OR_RETURN(const std::vector<Mark> marks, Read());
   return std::ranges::count(marks, owner_, &Mark::owner) > 0;
 }

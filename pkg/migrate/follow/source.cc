@@ -46,7 +46,9 @@ CallsByName ReadReplicasAndCalls(const Answer& info, SourceState& state) {
       const bool writes =
           name == "migrate" || (row != nullptr && (row->flags & redis::kWrite) != 0);
       AddWriteCalls(writes ? calls : 0, state);
-      if (row != nullptr && writes && (row->flags & redis::kBlocking) != 0) {
+      // XREADGROUP can raise delivery counts, which some servers do not count as a change.
+      if (row != nullptr && writes && (row->flags & redis::kBlocking) != 0 &&
+          row->pop != redis::Pop::kStreamGroup) {
         state.blocking_calls += std::min(calls, INT64_MAX - state.blocking_calls);
       }
       if (row == nullptr && !writes) unknown[name] = calls;
@@ -98,10 +100,17 @@ bool SourceState::HasReached(const Position& position) const {
   return position.history == former_history && position.offset <= former_end;
 }
 
+// A server that has loaded an old file keeps the replication id, but has a lower offset.
+bool SourceState::Continues(const SourceState& earlier) const {
+  if (run_id == earlier.run_id) return true;
+  return !earlier.history.empty() && HasReached({earlier.history, earlier.offset});
+}
+
 // A blocking pop counts as a call even if it only times out, which it also does in a pause.
 int64_t SourceState::WritesSince(const SourceState& before) const {
   const int64_t calls = write_calls.value_or(0) - before.write_calls.value_or(0);
-  const bool is_unchanged = unsaved_changes && unsaved_changes == before.unsaved_changes;
+  const bool is_unchanged =
+      unsaved_changes && unsaved_changes == before.unsaved_changes && last_save == before.last_save;
   return is_unchanged && calls == blocking_calls - before.blocking_calls ? 0 : calls;
 }
 
@@ -141,6 +150,7 @@ absl::StatusOr<SourceState> Inspect(Peer& source) {
   state.address = source.address();
   state.run_id = text("run_id");
   state.unsaved_changes = resp::ParseInteger(text("rdb_changes_since_last_save"));
+  state.last_save = number("rdb_last_save_time");
   state.backlog_bytes = number("repl_backlog_size");
   if (number("maxmemory") > 0 && text("maxmemory_policy") != "noeviction") {
     state.eviction = text("maxmemory_policy");

@@ -28,12 +28,15 @@ struct SourceState {
   std::vector<std::string> relatives;  // its primary first, and then its replicas
   std::string slots;                   // in a Redis Cluster, with those that are moving
   std::optional<int64_t> write_calls;  // by clients and scripts; expiry does not count
-  int64_t blocking_calls = 0;          // among those
+  int64_t blocking_calls = 0;  // among those; each counts in unsaved_changes if it changes data
   std::optional<int64_t> unsaved_changes;
+  int64_t last_save = 0;  // a save resets unsaved_changes
 
   // It is negative after CONFIG RESETSTAT.
   int64_t WritesSince(const SourceState& before) const;
   bool HasReached(const Position& position) const;
+  // Whether this server is the earlier one, or has replicated all that the earlier one had.
+  bool Continues(const SourceState& earlier) const;
 };
 
 // Whether the key belongs to SourceState::slots. Outside a Redis Cluster, every key does.

@@ -1,5 +1,6 @@
 #include "pkg/migrate/follow/source.h"
 
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include "pkg/migrate/compare/recorded_server_test.h"
@@ -34,6 +35,39 @@ TEST(SourceRepliesTest, NumbersOfInfoDoNotOverflow) {
   const SourceState state = Inspect(source).value();
   EXPECT_LT(state.former_end, 0);
   EXPECT_EQ(state.write_calls, INT64_MAX);
+}
+
+SourceState StateOf(const std::string& info) {
+  const Access access = compare::RecordedAccess({compare::RecordedBulk(info)});
+  Peer source("redis:1", access);
+  return Inspect(source).value();
+}
+
+TEST(SourceStateTest, OnlyAPopThatHasSurelyChangedNothingIsNoWrite) {
+  const auto after = [](const std::string& command, int changes, int last_save) {
+    return StateOf(
+        fmt::format("rdb_changes_since_last_save:{}\nrdb_last_save_time:{}\ncmdstat_{}:calls=1\n",
+                    changes, last_save, command));
+  };
+  const SourceState before = after("ping", 0, 100);
+  EXPECT_EQ(after("brpop", 0, 100).WritesSince(before), 0);
+  EXPECT_EQ(after("brpop", 1, 100).WritesSince(before), 1);
+  EXPECT_EQ(after("brpop", 0, 160).WritesSince(before), 1);
+  EXPECT_EQ(after("xreadgroup", 0, 100).WritesSince(before), 1);
+}
+
+TEST(SourceStateTest, ASuccessorMustHaveReachedTheEarlierOffset) {
+  const SourceState earlier = StateOf("run_id:a\nmaster_replid:one\nmaster_repl_offset:500\n");
+  const auto successor = [](const std::string& former_history, int first_own_offset) {
+    return StateOf(
+        fmt::format("run_id:b\nmaster_replid:new\nmaster_replid2:{}\nsecond_repl_offset:{}\n",
+                    former_history, first_own_offset));
+  };
+  EXPECT_TRUE(StateOf("run_id:a\nmaster_replid:two\n").Continues(earlier));
+  EXPECT_TRUE(successor("one", 501).Continues(earlier));
+  EXPECT_FALSE(successor("one", 500).Continues(earlier));
+  EXPECT_FALSE(successor("two", 900).Continues(earlier));
+  EXPECT_FALSE(StateOf("run_id:b\n").Continues(StateOf("run_id:a\n")));
 }
 
 TEST(SourceRepliesTest, OnlySlotsThatExistCount) {

@@ -56,11 +56,13 @@ absl::StatusOr<uint64_t> CopyLibraries(const Start& start,
   Peer target(start.options.target, start.options.target_access);
   KDB_ASSIGN_OR_RETURN(CodeByName present, LibraryCodeOf(target));
   for (const auto& [name, code] : wanted) seen.insert(name);
-  std::erase_if(present, [&](const auto& library) {
-    if (seen.contains(library.first)) return false;
-    start.dialog.Warn(fmt::format("only the target has the library {}", QuoteKey(library.first)));
-    return true;
-  });
+  for (const auto& [name, code] : present) {
+    if (seen.contains(name)) continue;
+    return absl::FailedPreconditionError(
+        fmt::format("only the target has the library {}: the source has dropped it, or a client "
+                    "has loaded it. Remove it there with FUNCTION DELETE",
+                    QuoteKey(name)));
+  }
   std::erase_if(wanted, [&](const auto& library) {
     const auto found = present.find(library.first);
     const bool is_equal = found != present.end() && found->second == library.second;

@@ -10,8 +10,8 @@
 
 namespace kdb::migrate::follow {
 
-// Returns the number of libraries that it has loaded or deleted. It deletes only those in `seen`,
-// to which it adds the names of the source's libraries.
+// Returns the number of libraries that it has loaded or deleted. It adds the names of the source's
+// libraries to `seen`, and fails if the target has any other library.
 absl::StatusOr<uint64_t> CopyLibraries(const Start& start,
                                        const std::vector<SourceState>& primaries,
                                        std::set<std::string>& seen);

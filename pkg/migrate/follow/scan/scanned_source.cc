@@ -75,13 +75,13 @@ uint64_t ScannedSource::KeysIn(uint64_t database) const {
   return keys;
 }
 
-// The target may have the only copy of the data. A flush at a known server is followed. A server
-// that has loaded an old file keeps its replication id, so only its run id shows the restart.
+// The target may have the only copy of the data. So a flush is followed only at a primary that
+// continues one of the last Find.
 absl::Status ScannedSource::RequireData() {
   const auto require = [](int64_t keys, int64_t before, const std::string& where) {
     if (keys >= before - before / 10) return absl::OkStatus();
     return absl::DataLossError(fmt::format(
-        "the source has restarted or was replaced, and has only {} of {} keys {}. The import has "
+        "the source has restarted or failed over, and has only {} of {} keys {}. The import has "
         "deleted nothing; to use the target as it is, delete the keys {}* in its databases",
         keys, before, where, compare::kOffsetKeyPrefix));
   };
@@ -95,7 +95,8 @@ absl::Status ScannedSource::RequireData() {
       if (source.server->id() == state.run_id)
         keys = static_cast<int64_t>(source.server->counts()[0]);
     }
-    if (run_ids_.contains(state.run_id)) continue;
+    const auto precedes = [&](const SourceState& earlier) { return state.Continues(earlier); };
+    if (std::ranges::any_of(trusted_, precedes)) continue;
     are_known = false;
     if (states_.size() == 1 || !keys_by_slots_.contains(state.slots)) continue;
     KDB_RETURN_IF_ERROR(require(keys, keys_by_slots_[state.slots], "at " + state.address));
@@ -109,7 +110,7 @@ absl::Status ScannedSource::RequireData() {
                                 fmt::format("in database {}", number)));
   }
   for (auto& [number, database] : databases_) database.set_servers(servers);
-  for (const SourceState& state : states_) run_ids_.insert(state.run_id);
+  trusted_ = states_;
   servers_checksum_ = servers;
   keys_by_slots_ = std::move(keys_by_slots);
   return absl::OkStatus();
@@ -126,12 +127,11 @@ void ScannedSource::RememberPrimaries() {
     std::vector<std::string> replicas = state.relatives;
     std::erase_if(replicas, [&](const std::string& address) {
       const auto [known, is_new] = replica_answers_.emplace(address, false);
-      if (!is_new) return !known->second;
-      Peer peer = primaries_[i].NewPeer(address);
-      const absl::StatusOr<SourceState> replica = Inspect(peer);
-      if (replica.ok()) run_ids_.insert(replica->run_id);
-      known->second = replica.ok();
-      return !replica.ok();
+      if (is_new) {
+        Peer peer = primaries_[i].NewPeer(address);
+        known->second = Inspect(peer).ok();
+      }
+      return !known->second;
     });
     primaries_[i].RememberReplicas(replicas);
   }

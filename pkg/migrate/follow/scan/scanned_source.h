@@ -6,7 +6,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -53,7 +52,7 @@ class ScannedSource {
   std::unique_ptr<compare::Server> target_;
   std::vector<Peer> watchers_;     // for each state
   std::deque<Primary> primaries_;  // the first ones belong to states_; a pause may use the others
-  std::set<std::string> run_ids_;  // of the primaries and replicas that this run has seen
+  std::vector<SourceState> trusted_;  // the last primaries that had the data
   uint32_t servers_checksum_ = 0;
   std::map<std::string, int64_t> keys_by_slots_;  // of the primaries of a Redis Cluster
   std::map<std::string, bool> replica_answers_;   // by address
