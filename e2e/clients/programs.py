@@ -5,6 +5,7 @@ The programs find these in their environment:
   PRODUCER_URL, WORKER_URL  the same database, usually at two proxies
   JOURNAL                   a file. They append "sent N" when job N is acknowledged, and "ran N" when it has run
   JOB_S                     optional, for Sidekiq, Celery and BullMQ. A job appends "began N", and then takes this many seconds
+  SERVER_RESTARTS           optional, for Celery. The worker prepares for a server that refuses connections for a while
 
 The producer reads job numbers from standard input, one a line. After the last one it checks the framework's own state, and ends.
 """

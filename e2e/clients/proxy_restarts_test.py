@@ -18,7 +18,7 @@ def main(test):
             return stack.enter_context(disturbance.running(test, cluster, 0, producer, worker, env, complaint, prefix=f"{name}-",
                                                            per_step=JOBS_PER_STEP, at_both_proxies=True))
 
-        tasks = start("celery", celery.producer, celery.worker, celery.env, celery.complaint)
+        tasks = start("celery", celery.producer, celery.worker, dict(celery.env, SERVER_RESTARTS="1"), celery.complaint)
         jobs = start("ioredis", node, [*node, "worker"], node_env, None)
         for proxy in cluster.names("proxy"):
             cluster.wait_restarted(cluster.signal([proxy], signal.SIGTERM))

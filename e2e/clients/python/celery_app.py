@@ -10,7 +10,10 @@ import time
 import celery
 import celery.exceptions
 import kombu.exceptions
+import kombu.transport.redis
 import redis
+import redis.backoff
+import redis.retry
 
 WAIT_S = 40
 PING_S = 4
@@ -18,6 +21,28 @@ URL = os.environ["PRODUCER_URL" if __name__ == "__main__" else "WORKER_URL"]
 
 app = celery.Celery("celery_app", broker=URL, backend=URL)
 app.conf.task_acks_late = True
+
+
+class PatientChannel(kombu.transport.redis.Channel):
+    """Closes two gaps that Celery 5.7.0 has whenever its server stops, with Redis too."""
+
+    def _connparams(self, asynchronous=False):
+        """Otherwise a worker drops the task that it has just popped, or that it wants to retry."""
+        params = super()._connparams(asynchronous)
+        if not asynchronous:
+            params["retry"] = redis.retry.Retry(redis.backoff.ConstantBackoff(0.1), 10 * WAIT_S)
+        return params
+
+    def close(self):
+        """A broken BRPOP interrupts the first call. Celery's own second call comes too late, and ends the worker."""
+        try:
+            super().close()
+        except redis.ConnectionError:
+            super().close()
+
+
+if "SERVER_RESTARTS" in os.environ:
+    kombu.transport.redis.Transport.Channel = PatientChannel
 
 
 def journal(verb, number):
