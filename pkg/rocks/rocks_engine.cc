@@ -162,7 +162,10 @@ class RocksEngine final : public storage::Engine {
     level0_->Adjust();
     const uint64_t range_deletes = range_deletes_written_;
     rocksdb::Status status = flusher_->Flush();
-    if (status.IsNoSpace() && ResumeWhenThereIsRoom()) status = flusher_->Flush();
+    // RocksDB reports a failed flush before it stops, and until then Resume does nothing.
+    for (int tries = 0; tries < 2 && status.IsNoSpace() && ResumeWhenThereIsRoom(); ++tries) {
+      status = flusher_->Flush();
+    }
     KDB_RETURN_IF_ERROR(CheckAlive());
     if (status.ok()) NoteFlushed(range_deletes);
     return FromRocks(status);
