@@ -2,6 +2,7 @@
 acknowledgements the 99th percentile is below that. Then it is refused to members that could not take over at once, and the
 leader is cordoned: another leads until the cordon lapses, whatever is killed meanwhile."""
 
+import re
 import signal
 import time
 
@@ -27,7 +28,7 @@ def transfer_leader(test, cluster, clients, number):
 
 def refused(cluster, target, reason, *options):
     result = cluster.ctl("transfer-leader", "1", str(target), *options)
-    if result.returncode == 0 or reason not in result.stderr:
+    if result.returncode == 0 or not re.search(reason, result.stderr):
         raise Failure(f"a transfer to member {target} is not refused with '{reason}': {result}")
 
 
@@ -44,7 +45,8 @@ def refusals(test, cluster):
     try:
         wait_for("the leader to miss it", lambda: any(
             not m["active"] for m in members(cluster) if m["id"] == follower["id"]), 20)
-        refused(cluster, follower["id"], f"node {follower['id']} was not heard of lately")
+        # The second reason applies once the leader has given up its connection.
+        refused(cluster, follower["id"], f"node {follower['id']} (was not heard of lately|cannot be reached)")
     finally:
         cluster.signal([follower["name"]], signal.SIGCONT)
     if cluster.leader()["id"] == follower["id"]:
