@@ -53,6 +53,14 @@ class LedgerTest : public FollowFixture {
   int64_t offset_ = 0;
 };
 
+TEST_F(LedgerTest, TakesOverInAFullDatabaseThatAdmitsOnlyDeletions) {
+  target_.fate = [](const auto& commands) {
+    return HasCommand(commands, "DEL") ? Fate::kAnswered : Fate::kFull;
+  };
+  EXPECT_TRUE(NewLedger()->TakeOver("emptying").value());
+  EXPECT_EQ(Obstacle(), "emptying");
+}
+
 TEST_F(LedgerTest, AppliesEachWriteOnceThroughLostRepliesAndLateTransactions) {
   Random random(1);
   int faults = 0;
