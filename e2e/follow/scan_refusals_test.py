@@ -96,6 +96,20 @@ def emptied_replica_takes_over(stage):
     expect("the target's keys", stage.ours.run("EXISTS", *range(1, 501)), b":500")
 
 
+def emptied_primary_returns(stage):
+    """Between two passes, the primary steps down, copies an empty server, and is promoted again."""
+    source, empty = stage.source(), stage.source()
+    source.repeat(500, "'set', n, n")
+    tool = stage.caught_up(restricted(NO_PSYNC, source))
+    source.do(f"REPLICAOF 127.0.0.1 {empty.port}")
+    wait_for("the copy of the empty server", lambda: info(source, "replication").get("master_link_status") == "up", 30)
+    source.do("REPLICAOF NO ONE")
+    tool.enter("prepare")
+    tool.ends(NEEDS_RESTART, "deleted nothing")
+    stage.follow(source, "--switch").ends(NEEDS_RESTART, "deleted nothing")
+    expect("the target's keys", stage.ours.run("EXISTS", *range(1, 501)), b":500")
+
+
 def unseen_replica_takes_over(stage):
     """A managed service hides its replicas. The new primary has the whole history, so its deletions are real."""
     source = stage.source()
@@ -331,7 +345,7 @@ def abandoned(stage):
 
 
 run_scenes([source_restarts_empty, source_restarts_before_the_switch, source_fails_over, emptied_replica_takes_over,
-            unseen_replica_takes_over, library_is_dropped_between_runs, replica_is_promoted, source_refuses_dump,
+            emptied_primary_returns, unseen_replica_takes_over, library_is_dropped_between_runs, replica_is_promoted, source_refuses_dump,
             source_keeps_being_written, late_write, forgotten_worker, shared_source, target_is_in_use, client_moves_too_early,
             target_refuses, target_evicts, target_evicts_from_a_file, shutdown_in_the_pause, source_is_a_sentinel, skipped_keys,
             abandoned_when_full, abandoned_beside_a_writer, abandoned])

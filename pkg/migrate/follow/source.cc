@@ -100,10 +100,13 @@ bool SourceState::HasReached(const Position& position) const {
   return position.history == former_history && position.offset <= former_end;
 }
 
-// A server that has loaded an old file keeps the replication id, but has a lower offset.
+// The first replica changes a primary's replication id. So does a promotion, but the server may
+// have copied an empty primary before. A server that has loaded an old file has a lower offset.
 bool SourceState::Continues(const SourceState& earlier) const {
-  if (run_id == earlier.run_id) return true;
-  return !earlier.history.empty() && HasReached({earlier.history, earlier.offset});
+  const bool stayed_primary = history == earlier.history || (!run_id.empty() && former_end < 0);
+  if (run_id == earlier.run_id && stayed_primary) return true;
+  return earlier.offset > 0 && !earlier.history.empty() &&
+         HasReached({earlier.history, earlier.offset});
 }
 
 // A blocking pop counts as a call even if it only times out, which it also does in a pause.

@@ -63,11 +63,26 @@ TEST(SourceStateTest, ASuccessorMustHaveReachedTheEarlierOffset) {
         fmt::format("run_id:b\nmaster_replid:new\nmaster_replid2:{}\nsecond_repl_offset:{}\n",
                     former_history, first_own_offset));
   };
-  EXPECT_TRUE(StateOf("run_id:a\nmaster_replid:two\n").Continues(earlier));
+  EXPECT_TRUE(StateOf("run_id:a\nmaster_replid:two\nsecond_repl_offset:-1\n").Continues(earlier));
   EXPECT_TRUE(successor("one", 501).Continues(earlier));
   EXPECT_FALSE(successor("one", 500).Continues(earlier));
   EXPECT_FALSE(successor("two", 900).Continues(earlier));
   EXPECT_FALSE(StateOf("run_id:b\n").Continues(StateOf("run_id:a\n")));
+}
+
+TEST(SourceStateTest, AServerThatWasPromotedAgainIsNotTrustedByItsRunId) {
+  const SourceState earlier = StateOf("run_id:a\nmaster_replid:one\nmaster_repl_offset:500\n");
+  const std::string promoted = "run_id:a\nmaster_replid:new\nsecond_repl_offset:501\n";
+  EXPECT_TRUE(StateOf(promoted + "master_replid2:one\n").Continues(earlier));
+  EXPECT_FALSE(StateOf(promoted + "master_replid2:two\n").Continues(earlier));
+}
+
+TEST(SourceStateTest, AMissingRunIdOrOffsetProvesNothing) {
+  const SourceState unnamed = StateOf("master_replid:one\n");
+  EXPECT_TRUE(unnamed.Continues(unnamed));
+  EXPECT_FALSE(StateOf("master_replid:two\n").Continues(unnamed));
+  EXPECT_FALSE(
+      StateOf("run_id:b\nmaster_replid:one\n").Continues(StateOf("run_id:a\nmaster_replid:one\n")));
 }
 
 TEST(SourceRepliesTest, OnlySlotsThatExistCount) {

@@ -17,7 +17,7 @@ struct Label {
   std::string text() const;
 
   int64_t chosen = -1;   // the source's database, if --db has chosen it
-  uint32_t servers = 0;  // a checksum of the primaries' run ids
+  uint32_t servers = 0;  // a checksum of the primaries' run ids and former replication ids
 };
 
 }  // namespace kdb::migrate::follow

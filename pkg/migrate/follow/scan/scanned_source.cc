@@ -89,7 +89,7 @@ absl::Status ScannedSource::RequireData() {
   bool are_known = true;
   std::map<std::string, int64_t> keys_by_slots;
   for (const SourceState& state : states_) {
-    servers = ExtendCrc32c(servers, state.run_id + ";");
+    servers = ExtendCrc32c(servers, state.run_id + state.former_history + ";");
     int64_t& keys = keys_by_slots[state.slots];
     for (const compare::Source& source : servers_) {
       if (source.server->id() == state.run_id)
@@ -104,7 +104,7 @@ absl::Status ScannedSource::RequireData() {
   for (auto& [number, database] : databases_) {
     // A resumed database may come from servers that this run has never seen.
     const bool is_followed = are_known && database.servers() == servers_checksum_;
-    if (is_followed || !database.is_claimed() || database.servers() == servers) continue;
+    if (is_followed || !database.is_claimed()) continue;
     KDB_ASSIGN_OR_RETURN(const int64_t before, database.CountKeys());
     KDB_RETURN_IF_ERROR(require(static_cast<int64_t>(KeysIn(number)), before,
                                 fmt::format("in database {}", number)));
