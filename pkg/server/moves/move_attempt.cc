@@ -199,14 +199,23 @@ void MoveAttempt::Freeze() {
   }));
 }
 
+Obstacle MoveAttempt::ObstacleOfFreeze() const {
+  if (awaited_) return ObstacleOfRound(*awaited_);
+  if (phase_ == Phase::kSealed && in_flight_ == 0) {
+    return {
+        Progress::CLOCKS,
+        fmt::format("the clocks: the time of group {} is behind that of the source", portion_.to)};
+  }
+  return {Progress::TARGET,
+          fmt::format("group {}, which did not take the last changes within {} ms", portion_.to,
+                      freeze_limit_.count())};
+}
+
 // Another export serves the slots again. The target hears nothing of it: puts may follow a seal,
 // and the next seal replaces that one.
 void MoveAttempt::OnMissedFreeze() {
   if (phase_ == Phase::kHandingOver) return;
-  const Obstacle slow{Progress::TARGET,
-                      fmt::format("group {}, which did not take the last changes within {} ms",
-                                  portion_.to, freeze_limit_.count())};
-  if (!Outlasts(awaited_ ? ObstacleOfRound(*awaited_) : slow)) return;
+  if (!Outlasts(ObstacleOfFreeze())) return;
   phase_ = Phase::kThawing;
   in_freeze_.Renew();
   backlog_.Release();
@@ -257,8 +266,18 @@ void MoveAttempt::Seal() {
     seal.counts.push_back({counts.keys, counts.expires, counts.deletion});
   }
   phase_ = Phase::kSealed;
+  sealed_ms_ = seal.log_time_ms;
   Send(seal);
   if (KDB_MUTANT(hand_over_before_seal)) HandOver();
+}
+
+// The target's `own` lifts its log time to that of the seal, as converted. What the conversion adds
+// would take the target past the source. A round would then lift the source too, and so each
+// portion would take both groups further ahead of their clocks. So that part must pass by itself.
+void MoveAttempt::AwaitTargetTime(int64_t target_ms) {
+  const std::chrono::milliseconds excess(std::min(sealed_ms_ - target_ms, shift_ms_.value_or(0)));
+  if (excess.count() <= 0) return HandOver();
+  parts_.executor.PostAfter(excess, in_freeze_.Guard([this] { HandOver(); }));
 }
 
 void MoveAttempt::HandOver() {
@@ -300,8 +319,11 @@ void MoveAttempt::OnAnswer(const absl::StatusOr<routing::ImportSender::Answer>& 
   const Clock::Duration took = now - std::exchange(last_heard_, now);
   if (!answer.ok()) return Finish(ObstacleAtTarget(portion_.to, answer.status()));
   pacer_.Observe(now, parts_.source.state().stats().rev + answer->rev);
-  if (phase_ == Phase::kAsking) return Ask();
   const int64_t target_ms = answer->log_time_ms;
+  if (phase_ == Phase::kAsking) {
+    target_lead_ms_ = target_ms - sent_ms;
+    return Ask();
+  }
   const int64_t behind_ms =
       std::max(sent_ms, std::min(target_ms, parts_.source.LogNowMs())) - target_ms;
   if (phase_ == Phase::kComparing && clock_ && std::abs(behind_ms) <= kv::kMaxWallSkewMs) {
@@ -310,13 +332,14 @@ void MoveAttempt::OnAnswer(const absl::StatusOr<routing::ImportSender::Answer>& 
     return FinishForClocks(behind_ms);
   }
   if (phase_ == Phase::kComparing) return Export();
+  if (!shift_ms_) shift_ms_ = target_lead_ms_ + parts_.source.LogNowMs() - target_ms;
   if (HoldsBack() && in_flight_ == 0 && !pass_->done()) {
     return parts_.executor.PostAfter(
         std::min<Clock::Duration>(pacer_.RestAfter(took), kLongestPause),
         lifetime_.Guard([this] { Pump(); }));
   }
   if (phase_ == Phase::kPasses || phase_ == Phase::kLastPass) return Pump();
-  if (phase_ == Phase::kSealed && in_flight_ == 0) HandOver();
+  if (phase_ == Phase::kSealed && in_flight_ == 0) AwaitTargetTime(target_ms);
 }
 
 void MoveAttempt::FinishForClocks(int64_t behind_ms) {

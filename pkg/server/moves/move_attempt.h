@@ -124,11 +124,14 @@ class MoveAttempt {
   // Starts another pass after at most `pause`.
   void PutOffFreeze(Clock::Duration pause = Clock::Duration::max());
   void Freeze();
+  Obstacle ObstacleOfFreeze() const;
   void OnMissedFreeze();
   // These two look again after `pause`, which doubles.
   void AwaitLoans(Clock::Duration pause);
   void AwaitNoted(raft::Index index, Clock::Duration pause);
   void Seal();
+  // `target_ms` is the target's answer to the seal, in the source's log time.
+  void AwaitTargetTime(int64_t target_ms);
   void HandOver();
 
   wire::Import NewImport(wire::ImportKind kind) const;
@@ -151,6 +154,10 @@ class MoveAttempt {
   raft::Index attempt_ = 0;      // the index of its first export, by which the target knows it
   raft::Index last_export_ = 0;  // by which the source knows it
   std::optional<wire::SourceClock> clock_;  // nullopt: the target converts no times
+  // These two are upper bounds: they include the time that the ops were on their way.
+  int64_t target_lead_ms_ = 0;       // of the target's log time, unconverted
+  std::optional<int64_t> shift_ms_;  // what the conversion adds to a time; known after the begin
+  int64_t sealed_ms_ = 0;            // the log time in the last seal; 0 without `clock_`
   std::optional<kv::PassReader> pass_;
   int passes_ = 0;
   MovePacer pacer_;

@@ -156,6 +156,32 @@ TEST_F(MoverTest, AJumpDuringAnAttemptEndsItAndDoesNotSpread) {
   EXPECT_LE(group(2).state().stats().log_time_ms, group(2).LogNowMs());
 }
 
+// The source's jump stands for a round, which lifts it towards the target. The first wait fits into
+// the freeze, and the second does not.
+TEST_F(MoverTest, ASourceThatCatchesUpDoesNotLiftTheTarget) {
+  group(2).clock.JumpWall(900);
+  for (const auto& [key, jump_ms] : {std::pair("a", 200), std::pair("b", 700)}) {
+    group(1).Run({"SET", key, "1"});
+    Before(group(1), Kind::kFreeze, [this, ms = jump_ms] { group(1).clock.JumpWall(ms); });
+    Plan(2, {key});
+    const shard::Slot slot = shard::SlotOf(key);
+    ASSERT_TRUE(RunUntil([&] { return group(2).StateOf(slot) == SlotState::kOwned; })) << key;
+    EXPECT_LE(group(2).state().stats().log_time_ms, group(2).LogNowMs()) << key;
+    ASSERT_TRUE(RunToTheEnd()) << key;
+  }
+  EXPECT_EQ(Counted("kdb_move_attempts_given_up_total"), 1);
+}
+
+TEST_F(MoverTest, ATargetThatLagsIsLiftedWithoutAWait) {
+  group(1).clock.JumpWall(400);
+  int64_t frozen_ms = 0;
+  Before(group(1), Kind::kFreeze, [&] { frozen_ms = group(1).LogNowMs(); });
+  Plan(2, {"a"});
+  ASSERT_TRUE(RunUntil([this] { return group(2).StateOf(kSlotOfA) == SlotState::kOwned; }));
+  EXPECT_LT(group(1).LogNowMs() - frozen_ms, 50);
+  EXPECT_GE(group(2).state().stats().log_time_ms, frozen_ms);
+}
+
 TEST_F(MoverTest, StopsAtASlotWhoseRecordsAreMissing) {
   group(1).Run({"SET", "a", "1"});
   loop_.RunFor(5ms);
