@@ -73,6 +73,22 @@ def check_backup(test, cluster, due_s):
         tool.run("restore", *servers.flags)
         with servers.client() as client:
             check(client, due_s)
+    check_restore_behind(test, tool, due_s)
+
+
+def check_restore_behind(test, tool, due_s):
+    """The backup is dated after the clock of the new kv server."""
+    shift = test.work / "shift-behind"
+    shift.write_bytes(struct.pack("<q", -LIFE_S))
+    servers = EmptyServers(test, "behind", (1,), env={"KDB_CLOCK_SHIFT_FILE": str(shift)})
+    servers.programs["kv"] = test.build / "shifted_clock/kdb-kv"
+    with servers:
+        tool.run("restore", *servers.flags)
+        with servers.client() as client:
+            for prefix, wanted_s in due_s.items():
+                expect_due(f"{prefix}lock behind", time.time() + number(client.run("TTL", f"{prefix}lock")), wanted_s)
+        if (lead_s := servers.metric("kv-1-0", "kdb_log_time_ahead_seconds")) > SLACK_S:
+            raise Failure(f"the restore has taken log time {lead_s} s ahead")
 
 
 def main(test):

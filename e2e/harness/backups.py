@@ -93,6 +93,7 @@ class EmptyServers:
     def __init__(self, test: Test, name: str, replicas: tuple[int, ...], certs: Optional[pathlib.Path] = None,
                  env: Optional[dict[str, str]] = None) -> None:
         self.env = env or {}
+        self.programs = {kind: test.build / f"bin/kdb-{kind}" for kind in ("meta", "kv", "proxy")}
         self.test, self.dir, self.certs = test, test.work / name, certs
         ports = iter(range(first := free_ports(), first + 70))
         names = ["meta", "proxy", *(f"kv-{gid}-{n}" for gid, size in enumerate(replicas, 1) for n in range(size))]
@@ -118,7 +119,7 @@ class EmptyServers:
     def start(self, name: str) -> None:
         kind = name.split("-")[0]
         address, admin = self.addresses[name]
-        argv = [str(self.test.build / f"bin/kdb-{kind}"), "--listen", address, "--admin-listen", admin]
+        argv = [str(self.programs[kind]), "--listen", address, "--admin-listen", admin]
         argv += ["--kv-listen", self.kv_api] if kind == "proxy" else ["--data-dir", str(self.dir / name)]
         argv += ["--meta", self.meta] if kind != "meta" else []
         argv += ["--disk-warn", "100", "--disk-full", "100", *SHARED_DISK, *SMALL_SEGMENTS] if kind == "kv" else []

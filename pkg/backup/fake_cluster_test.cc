@@ -317,7 +317,9 @@ absl::Status FakeCluster::Send(uint64_t gid, const wire::Import& import) {
       {import.kind == wire::ImportKind::kOwn ? "kdb.own" : "kdb.import", argument});
   const std::string reply = Execute(gid, op);
   if (reply.find(wire::kImportLevel) == 1) return absl::UnimplementedError(reply);
-  return reply.starts_with("+OK") ? absl::OkStatus() : absl::FailedPreconditionError(reply);
+  if (!reply.starts_with("+OK ")) return absl::FailedPreconditionError(reply);
+  last_answer_ms_ = std::stoll(reply.substr(4));
+  return absl::OkStatus();
 }
 
 BackupFixture::BackupFixture(uint32_t level) : cluster_(clock_, 2, /*serving=*/true, level) {

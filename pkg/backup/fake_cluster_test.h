@@ -124,6 +124,7 @@ class FakeCluster final : public Servers, public ImportTarget {
       const Call<backuppb::ReadCheckpointRequest>& call) override;
   absl::Status Send(uint64_t gid, const wire::Import& import) override;
   absl::Status Drain() override { return absl::OkStatus(); }
+  int64_t LastAnswerMs() override { return last_answer_ms_; }
 
  private:
   absl::Status Reach(std::string_view method, const std::string& address) const;
@@ -139,6 +140,7 @@ class FakeCluster final : public Servers, public ImportTarget {
   std::map<uint64_t, std::unique_ptr<Group>> groups_;
   std::vector<std::vector<std::string>> checkpoints_;  // the files' contents, by id
   uint64_t moves_ = 10;
+  int64_t last_answer_ms_ = 0;
 };
 
 // A cluster of two groups with some keys, and an empty store.

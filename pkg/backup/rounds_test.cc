@@ -51,6 +51,7 @@ TEST_F(RoundsTest, TheHomeLiftsTheRevAndLogTimeOfTheRestoredLender) {
   Commit();
   ASSERT_TRUE(Create().ok());
   FakeCluster target(clock_, 2, /*serving=*/false);
+  target.group(1).lag_ms = -500;  // a target that is further behind would convert the times
   FillPlan plan = SameShape();
   ASSERT_TRUE(Fill(repository_, Find().value(), replay_, target, plan).ok());
   const kv::ShardStats home = cluster_.group(2).state->stats();

@@ -126,6 +126,7 @@ class RescueFixture : public RoundsTest, public RescueCluster {
     return cluster_.Send(gid, import);
   }
   absl::Status Drain() override { return absl::OkStatus(); }
+  int64_t LastAnswerMs() override { return cluster_.LastAnswerMs(); }
 
   bool with_store_ = false;
   storage::EngineFactory open_damaged_;

@@ -31,6 +31,7 @@ class RpcRescueCluster final : public RescueCluster {
     return groups_.Send(gid, import);
   }
   absl::Status Drain() override { return groups_.Drain(); }
+  int64_t LastAnswerMs() override { return groups_.LastAnswerMs(); }
 
  private:
   absl::Status Follow(const catalog::Catalog& catalog);

@@ -38,12 +38,16 @@ struct TargetThatIsAhead final : ImportTarget {
     const std::string argument = wire::EncodeImport(import);
     const std::string_view name = import.kind == wire::ImportKind::kOwn ? "kdb.own" : "kdb.import";
     const std::string reply = RunStamped(cluster, gid, {name, argument}, calendar);
-    return reply.starts_with("+OK") ? absl::OkStatus() : absl::FailedPreconditionError(reply);
+    if (!reply.starts_with("+OK ")) return absl::FailedPreconditionError(reply);
+    last_answer_ms = std::stoll(reply.substr(4));
+    return absl::OkStatus();
   }
   absl::Status Drain() override { return absl::OkStatus(); }
+  int64_t LastAnswerMs() override { return last_answer_ms; }
 
   FakeCluster cluster;
   const exec::LogCalendar calendar;
+  int64_t last_answer_ms = 0;
 };
 
 // The parameter is the apply level of the old cluster.
@@ -92,6 +96,22 @@ TEST_P(ClockAheadTest, ATargetThatIsAheadKeepsTheKeysOfBothGroups) {
   ASSERT_EQ(Fill(repository_, Find().value(), replay_, target, plan), absl::OkStatus());
   EXPECT_EQ(target.cluster.Run("TTL {a}lock"), ":100\r\n");
   EXPECT_EQ(target.cluster.Run("TTL {b}lock"), ":100\r\n");
+}
+
+TEST_P(ClockAheadTest, ATargetWhoseClocksAreBehindIsNotLifted) {
+  SteppedClock behind;
+  clock_.Advance(std::chrono::hours(1));
+  cluster_.Run("SET {a}lock v EX 100");
+  cluster_.Run("SET {b}lock v EX 100");
+  ASSERT_EQ(Create().status(), absl::OkStatus());
+  FakeCluster target(behind, 1, /*serving=*/false);
+  FillPlan plan;
+  plan.owners.fill(1);
+  ASSERT_EQ(Fill(repository_, Find().value(), replay_, target, plan), absl::OkStatus());
+  EXPECT_LE(target.group(1).state->stats().log_time_ms, behind.WallMillis() + 2);
+  EXPECT_EQ(target.Run("TTL {a}lock"), ":100\r\n");
+  EXPECT_EQ(target.Run("TTL {b}lock"), ":100\r\n");
+  EXPECT_EQ(target.Run("HLEN {b}h"), ":0\r\n");
 }
 
 TEST_P(ClockAheadTest, AnExportHasWallTimes) {
@@ -157,6 +177,25 @@ TEST_F(JumpInHoldTest, TheRenewedHoldOutlastsTheJump) {
   plan.now_ms = clock_.WallMillis();
   ASSERT_EQ(Fill(repository_, Find().value(), replay_, target, plan), absl::OkStatus());
   EXPECT_EQ(target.Run("EXISTS {b}held"), ":1\r\n");
+}
+
+TEST_F(JumpInHoldTest, AHoldGoesOnAtATargetWhoseClocksAreBehind) {
+  SteppedClock behind;
+  clock_.Advance(std::chrono::hours(5));
+  for (const uint64_t gid : {1, 2}) RunStamped(cluster_, gid, {"kdb.sethold", "for", "7200"});
+  cluster_.Run("SET {b}held v PX 5");
+  clock_.Advance(std::chrono::seconds(1));
+  ASSERT_EQ(Create().status(), absl::OkStatus());
+  FakeCluster target(behind, 1, /*serving=*/false);
+  FillPlan plan;
+  plan.owners.fill(1);
+  plan.now_ms = behind.WallMillis();
+  ASSERT_EQ(Fill(repository_, Find().value(), replay_, target, plan), absl::OkStatus());
+  EXPECT_LE(target.group(1).state->stats().log_time_ms, behind.WallMillis() + 500);
+  behind.Advance(std::chrono::minutes(119));
+  EXPECT_EQ(target.Run("EXISTS {b}held"), ":1\r\n");
+  behind.Advance(std::chrono::minutes(2));
+  EXPECT_EQ(target.Run("EXISTS {b}held"), ":0\r\n");
 }
 
 TEST(CalendarAtTest, OnlyALeadThatTheMarkProvesCounts) {

@@ -81,7 +81,25 @@ class GroupSender {
     return absl::OkStatus();
   }
 
+  // The state may be dated after the target's clocks. Its `own` would then lift the target's log
+  // time, and with every portion again, because each begin has the target's newest calendar. So
+  // the offset takes the state's time to the target's present, and keys keep the TTL that they had.
+  absl::Status KeepOutOfFuture(uint64_t gid) {
+    if (!clock_) return absl::OkStatus();
+    const exec::LogCalendar calendar = plan_.calendars[from_];
+    const wire::Import question{
+        .move = plan_.move,
+        .level = kClockLevel,
+        .clock = wire::SourceClock{.right_from_ms = calendar.right_from_ms()}};
+    KDB_RETURN_IF_ERROR(Insist(gid, [&] { return target_.Send(gid, question); }));
+    const int64_t age_ms =
+        calendar.WallOf(target_.LastAnswerMs()) - calendar.WallOf(system_.log_time_ms);
+    clock_->offset_ms = std::min(clock_->offset_ms, age_ms);
+    return absl::OkStatus();
+  }
+
   absl::Status SendPortion(uint64_t gid, Portion portion, bool with_shared) {
+    KDB_RETURN_IF_ERROR(KeepOutOfFuture(gid));
     KDB_RETURN_IF_ERROR(Insist(gid, [&] { return SendRecords(gid, portion, with_shared); }));
     wire::Import own = NewOp(wire::ImportKind::kOwn, portion);
     own.attempt = 0;
@@ -145,7 +163,8 @@ class GroupSender {
       plan_.held_until_ms = hold.end_ms;
     }
     const auto calendar = exec::LogCalendar::RightFrom(clock_ ? clock_->right_from_ms : 0);
-    hold.end_ms = calendar.LogOf(hold.end_ms);
+    const int64_t offset_ms = clock_ ? clock_->offset_ms : 0;
+    hold.end_ms = calendar.LogOf(hold.end_ms - offset_ms);
     // Without a calendar, the target takes over this log time, which may be ahead of the clocks.
     if (calendar.right()) hold.end_ms = std::max(hold.end_ms, system_.log_time_ms + left_ms);
     hold.changed_ms = std::max(hold.changed_ms, calendar.LogOf(plan_.now_ms));

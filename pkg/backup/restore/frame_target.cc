@@ -71,14 +71,15 @@ absl::Status FrameTarget::Send(uint64_t gid, const wire::Import& import) {
   }
   loop_.Post([this, gid, op = import, changes = std::string(import.changes)]() mutable {
     op.changes = changes;
-    sender_->Send(gid, op, [this](const auto& answer) { OnAnswer(answer.status()); });
+    sender_->Send(gid, op, [this](const auto& answer) { OnAnswer(answer); });
   });
   return absl::OkStatus();
 }
 
-void FrameTarget::OnAnswer(const absl::Status& status) {
+void FrameTarget::OnAnswer(const absl::StatusOr<routing::ImportSender::Answer>& answer) {
   MutexLock lock(mu_);
-  error_.Update(status);
+  error_.Update(answer.status());
+  if (answer.ok()) last_answer_ms_ = answer->log_time_ms;
   --in_flight_;
   answered_.NotifyAll();
 }
@@ -87,6 +88,11 @@ absl::Status FrameTarget::Drain() {
   MutexLock lock(mu_);
   while (in_flight_ > 0) answered_.Wait(mu_);
   return std::exchange(error_, absl::OkStatus());
+}
+
+int64_t FrameTarget::LastAnswerMs() {
+  MutexLock lock(mu_);
+  return last_answer_ms_;
 }
 
 }  // namespace kdb::backup

@@ -23,6 +23,7 @@ class FrameTarget final : public ImportTarget {
 
   absl::Status Send(uint64_t gid, const wire::Import& import) override;
   absl::Status Drain() override;
+  int64_t LastAnswerMs() override;
 
   void SetCatalog(const std::shared_ptr<const shard::SlotTable>& table);
   // Blocks, and returns the encoded wire::LoanAnswer. Errors are those of rounds::Messenger.
@@ -32,13 +33,14 @@ class FrameTarget final : public ImportTarget {
   static constexpr size_t kOpsInFlight = 4;
   struct LoanChannel;
 
-  void OnAnswer(const absl::Status& status);
+  void OnAnswer(const absl::StatusOr<routing::ImportSender::Answer>& answer);
 
   const SystemClock clock_;
   Mutex mu_;
   CondVar answered_;
   size_t in_flight_ ABSL_GUARDED_BY(mu_) = 0;
   absl::Status error_ ABSL_GUARDED_BY(mu_);
+  int64_t last_answer_ms_ ABSL_GUARDED_BY(mu_) = 0;
 
   // Used on the loop, which is declared last so that it stops first.
   std::unique_ptr<routing::FrameShardLinkFactory> links_;

@@ -18,6 +18,8 @@ class ImportTarget {
   virtual absl::Status Send(uint64_t gid, const wire::Import& import) = 0;
   // Waits for all ops, and returns the first error since the last call.
   virtual absl::Status Drain() = 0;
+  // Returns the log time in the last answer. Call it after a Drain that succeeded.
+  virtual int64_t LastAnswerMs() = 0;
 };
 
 }  // namespace kdb::backup

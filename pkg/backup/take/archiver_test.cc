@@ -119,8 +119,9 @@ TEST_F(ArchiveTest, MarksStayInOrderAfterARestartWithAnEarlierClock) {
   Restart();
   cluster_.Run("FLUSHALL");
   Pass(2);
-  EXPECT_EQ(Restored({.at_ms = before}).value(), state);
   EXPECT_EQ(Search("flushall").at(0).before_ms, before);
+  clock_.Advance(std::chrono::seconds(4));  // a target that is behind would convert the times
+  EXPECT_EQ(Restored({.at_ms = before}).value(), state);
   EXPECT_EQ(Restored().value(), cluster_.Served());
 }
 

@@ -54,6 +54,8 @@ class RestoredCluster final : private backup::ImportTarget {
 
   absl::Status Send(uint64_t gid, const wire::Import& import) override;
   absl::Status Drain() override { return absl::OkStatus(); }
+  // These groups have no clock, so they take over the backup's log time, however late it is.
+  int64_t LastAnswerMs() override { return INT64_MAX; }
 
   std::deque<Group> groups_;  // from gid 1 on
   backup::FillPlan plan_;

@@ -199,7 +199,9 @@ absl::Status ToolCluster::Send(uint64_t gid, const wire::Import& import) {
 absl::Status ToolCluster::Drain() {
   absl::Status first;
   for (const auto& call : std::exchange(importing_, {})) {
-    first.Update(Await(call, clock_.Now() + kToolOpLimit).status());
+    const auto answer = Await(call, clock_.Now() + kToolOpLimit);
+    first.Update(answer.status());
+    if (answer.ok()) last_answer_ms_ = answer->log_time_ms;
   }
   return first;
 }

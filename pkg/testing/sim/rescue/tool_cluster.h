@@ -42,6 +42,7 @@ class ToolCluster final : public backup::RescueCluster {
   absl::StatusOr<std::string> SendLoanOp(uint64_t gid, const wire::LoanOp& op) override;
   absl::Status Send(uint64_t gid, const wire::Import& import) override;
   absl::Status Drain() override;
+  int64_t LastAnswerMs() override { return last_answer_ms_; }
 
  private:
   template <typename Reply>
@@ -70,6 +71,7 @@ class ToolCluster final : public backup::RescueCluster {
   StreamLinks links_;
   routing::ImportSender imports_;
   std::vector<Pending<routing::ImportSender::Answer>> importing_;
+  int64_t last_answer_ms_ = 0;
   obs::Registry metrics_;
   routing::Router router_;  // for the ops of loans
   rounds::Messenger messenger_;
