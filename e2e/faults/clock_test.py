@@ -86,7 +86,9 @@ def check_restore_behind(test, tool, due_s):
         tool.run("restore", *servers.flags)
         with servers.client() as client:
             for prefix, wanted_s in due_s.items():
-                expect_due(f"{prefix}lock behind", time.time() + number(client.run("TTL", f"{prefix}lock")), wanted_s)
+                ttl_s = number(client.run("TTL", f"{prefix}lock"))
+                if not wanted_s - time.time() - SLACK_S <= ttl_s <= LIFE_S + SLACK_S:
+                    raise Failure(f"{prefix}lock has a TTL of {ttl_s} s after a restore behind the backup")
         if (lead_s := servers.metric("kv-1-0", "kdb_log_time_ahead_seconds")) > SLACK_S:
             raise Failure(f"the restore has taken log time {lead_s} s ahead")
 

@@ -179,23 +179,27 @@ TEST_F(JumpInHoldTest, TheRenewedHoldOutlastsTheJump) {
   EXPECT_EQ(target.Run("EXISTS {b}held"), ":1\r\n");
 }
 
-TEST_F(JumpInHoldTest, AHoldGoesOnAtATargetWhoseClocksAreBehind) {
+TEST_F(JumpInHoldTest, AHoldHasOneStartInTargetsWhoseClocksAreBehind) {
   SteppedClock behind;
   clock_.Advance(std::chrono::hours(5));
   for (const uint64_t gid : {1, 2}) RunStamped(cluster_, gid, {"kdb.sethold", "for", "7200"});
   cluster_.Run("SET {b}held v PX 5");
   clock_.Advance(std::chrono::seconds(1));
   ASSERT_EQ(Create().status(), absl::OkStatus());
-  FakeCluster target(behind, 1, /*serving=*/false);
+  FakeCluster target(behind, 2, /*serving=*/false);
   FillPlan plan;
-  plan.owners.fill(1);
+  for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
+    plan.owners[slot] = slot < shard::kSlots / 2 ? 1 : 2;
+  }
   plan.now_ms = behind.WallMillis();
+  plan.on_owned = [&behind](uint64_t, std::span<const shard::Slot>) {
+    behind.Advance(std::chrono::seconds(1));
+    return absl::OkStatus();
+  };
   ASSERT_EQ(Fill(repository_, Find().value(), replay_, target, plan), absl::OkStatus());
-  EXPECT_LE(target.group(1).state->stats().log_time_ms, behind.WallMillis() + 500);
-  behind.Advance(std::chrono::minutes(119));
   EXPECT_EQ(target.Run("EXISTS {b}held"), ":1\r\n");
-  behind.Advance(std::chrono::minutes(2));
-  EXPECT_EQ(target.Run("EXISTS {b}held"), ":0\r\n");
+  EXPECT_EQ(target.group(1).state->stats().hold.start_ms,
+            target.group(2).state->stats().hold.start_ms);
 }
 
 TEST(CalendarAtTest, OnlyALeadThatTheMarkProvesCounts) {

@@ -84,8 +84,9 @@ class GroupSender {
   // The state may be dated after the target's clocks. Its `own` would then lift the target's log
   // time, and with every portion again, because each begin has the target's newest calendar. So
   // the offset takes the state's time to the target's present, and keys keep the TTL that they had.
+  // A hold gets no offset: its start must be the same in all targets, and fixes their conversion.
   absl::Status KeepOutOfFuture(uint64_t gid) {
-    if (!clock_) return absl::OkStatus();
+    if (!clock_ || clock_->held_since_ms != 0) return absl::OkStatus();
     const exec::LogCalendar calendar = plan_.calendars[from_];
     const wire::Import question{
         .move = plan_.move,
@@ -163,8 +164,7 @@ class GroupSender {
       plan_.held_until_ms = hold.end_ms;
     }
     const auto calendar = exec::LogCalendar::RightFrom(clock_ ? clock_->right_from_ms : 0);
-    const int64_t offset_ms = clock_ ? clock_->offset_ms : 0;
-    hold.end_ms = calendar.LogOf(hold.end_ms - offset_ms);
+    hold.end_ms = calendar.LogOf(hold.end_ms);
     // Without a calendar, the target takes over this log time, which may be ahead of the clocks.
     if (calendar.right()) hold.end_ms = std::max(hold.end_ms, system_.log_time_ms + left_ms);
     hold.changed_ms = std::max(hold.changed_ms, calendar.LogOf(plan_.now_ms));

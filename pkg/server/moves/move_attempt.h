@@ -154,7 +154,7 @@ class MoveAttempt {
   raft::Index attempt_ = 0;      // the index of its first export, by which the target knows it
   raft::Index last_export_ = 0;  // by which the source knows it
   std::optional<wire::SourceClock> clock_;  // nullopt: the target converts no times
-  // These two are upper bounds: they include the time that the ops were on their way.
+  // These two estimates include the time that the ops were on their way.
   int64_t target_lead_ms_ = 0;       // of the target's log time, unconverted
   std::optional<int64_t> shift_ms_;  // what the conversion adds to a time; known after the begin
   int64_t sealed_ms_ = 0;            // the log time in the last seal; 0 without `clock_`
