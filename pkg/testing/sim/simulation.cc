@@ -48,6 +48,8 @@ constexpr uint64_t kProgressCalls = 5;
 // For a change of members that is under way then: a source of snapshots that fell silent, another
 // one, two elections.
 constexpr seconds kChangeLimit{30};
+// For a snapshot in the smallest parts, each of which takes a round trip.
+constexpr seconds kSnapshotLimit{30};
 // For all slots of a group, in small portions.
 constexpr seconds kMoveLimit{60};
 // Between looks at what should go on by itself.
@@ -241,7 +243,11 @@ bool Simulation::GoOnWithoutOne() {
   SimServer* lost = members_[random.Uniform(members_.size())]->Dispensable(random);
   faults_.Heal(lost);
   if (lost == nullptr) return true;
-  const bool goes_on = EachIsAnswered() && MetaServes();
+  // The majority that is left may include a member that has yet to fetch a snapshot.
+  auto fetched = [this, before = world_.snapshots] { return world_.snapshots > before; };
+  const bool answered =
+      EachIsAnswered() || (world_.loop.RunUntil(fetched, kSnapshotLimit) && EachIsAnswered());
+  const bool goes_on = answered && MetaServes();
   lost->Start();
   return goes_on;
 }
