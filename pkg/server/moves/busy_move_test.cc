@@ -122,17 +122,6 @@ TEST_F(BusyMoveTest, AMissedFreezeKeepsTheCopy) {
   ExpectArrival();
 }
 
-TEST_F(BusyMoveTest, AWaitForTheTargetsTimeEndsWithTheFreezeAndKeepsTheCopy) {
-  group(2).clock.JumpWall(800);
-  RunToTheMiddle();
-  group(1).clock.JumpWall(800);
-  ASSERT_TRUE(RunUntilItWaitsFor(metapb::MoveProgress::CLOCKS));
-  loop_.RunFor(400ms);
-  EXPECT_TRUE(Write(kKeys)) << "the thawed slot is still at the source";
-  ExpectArrival();
-  EXPECT_LE(group(2).state().stats().log_time_ms, group(2).LogNowMs());
-}
-
 TEST_F(BusyMoveTest, AFlushLeavesNothingAtTheTarget) {
   RunToTheMiddle();
   ASSERT_EQ(group(1).Run({"FLUSHDB"}, "a"), "+OK\r\n");

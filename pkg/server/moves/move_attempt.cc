@@ -199,23 +199,14 @@ void MoveAttempt::Freeze() {
   }));
 }
 
-Obstacle MoveAttempt::ObstacleOfFreeze() const {
-  if (awaited_) return ObstacleOfRound(*awaited_);
-  if (phase_ == Phase::kSealed && in_flight_ == 0) {
-    return {
-        Progress::CLOCKS,
-        fmt::format("the clocks: the time of group {} is behind that of the source", portion_.to)};
-  }
-  return {Progress::TARGET,
-          fmt::format("group {}, which did not take the last changes within {} ms", portion_.to,
-                      freeze_limit_.count())};
-}
-
 // Another export serves the slots again. The target hears nothing of it: puts may follow a seal,
 // and the next seal replaces that one.
 void MoveAttempt::OnMissedFreeze() {
   if (phase_ == Phase::kHandingOver) return;
-  if (!Outlasts(ObstacleOfFreeze())) return;
+  const Obstacle slow{Progress::TARGET,
+                      fmt::format("group {}, which did not take the last changes within {} ms",
+                                  portion_.to, freeze_limit_.count())};
+  if (!Outlasts(awaited_ ? ObstacleOfRound(*awaited_) : slow)) return;
   phase_ = Phase::kThawing;
   in_freeze_.Renew();
   backlog_.Release();
@@ -277,7 +268,9 @@ void MoveAttempt::Seal() {
 void MoveAttempt::AwaitTargetTime(int64_t target_ms) {
   const std::chrono::milliseconds excess(std::min(sealed_ms_ - target_ms, shift_ms_.value_or(0)));
   if (excess.count() <= 0) return HandOver();
-  parts_.executor.PostAfter(excess, in_freeze_.Guard([this] { HandOver(); }));
+  // The wait is within `max_skew`. It may pass the freeze's limit, as the next seal would wait too.
+  phase_ = Phase::kHandingOver;
+  parts_.executor.PostAfter(excess, lifetime_.Guard([this] { HandOver(); }));
 }
 
 void MoveAttempt::HandOver() {

@@ -124,7 +124,6 @@ class MoveAttempt {
   // Starts another pass after at most `pause`.
   void PutOffFreeze(Clock::Duration pause = Clock::Duration::max());
   void Freeze();
-  Obstacle ObstacleOfFreeze() const;
   void OnMissedFreeze();
   // These two look again after `pause`, which doubles.
   void AwaitLoans(Clock::Duration pause);

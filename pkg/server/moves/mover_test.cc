@@ -156,8 +156,8 @@ TEST_F(MoverTest, AJumpDuringAnAttemptEndsItAndDoesNotSpread) {
   EXPECT_LE(group(2).state().stats().log_time_ms, group(2).LogNowMs());
 }
 
-// The source's jump stands for a round, which lifts it towards the target. The first wait fits into
-// the freeze, and the second does not.
+// The source's jump stands for a round, which lifts it towards the target. The second wait is
+// longer than the limit of a freeze.
 TEST_F(MoverTest, ASourceThatCatchesUpDoesNotLiftTheTarget) {
   group(2).clock.JumpWall(900);
   for (const auto& [key, jump_ms] : {std::pair("a", 200), std::pair("b", 700)}) {
@@ -169,7 +169,7 @@ TEST_F(MoverTest, ASourceThatCatchesUpDoesNotLiftTheTarget) {
     EXPECT_LE(group(2).state().stats().log_time_ms, group(2).LogNowMs()) << key;
     ASSERT_TRUE(RunToTheEnd()) << key;
   }
-  EXPECT_EQ(Counted("kdb_move_attempts_given_up_total"), 1);
+  EXPECT_EQ(Counted("kdb_move_attempts_given_up_total"), 0);
 }
 
 TEST_F(MoverTest, ATargetThatLagsIsLiftedWithoutAWait) {
