@@ -182,7 +182,8 @@ absl::Status SlotWatch::Written(uint64_t gid, const storage::Reader& state,
     now.held_epoch = now.record.held() ? now.record.epoch : before.held_epoch;
     CheckChange(gid, slot, before, now);
     if (now.record.held()) CheckHeld(gid, slot, now, system.rev);
-    if (now.record.held() && on_held_ && !shard::IsAbandoned(catalog_, gid)) {
+    // A backup tool with an old catalog can still mark an abandoned group that is not yet fenced.
+    if (now.record.held() && on_held_ && holders_[slot].gid == gid) {
       on_held_(slot, now.digest, now.locks);
     }
     KDB_CHECK(had_it || now.record.state == SlotState::kImporting || now.records == 0,
