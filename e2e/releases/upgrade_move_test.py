@@ -15,7 +15,7 @@ from e2e.faults import upgrade_test
 from e2e.harness import Load, run
 from e2e.harness.cluster import Cluster, Failure, wait_for
 from e2e.releases.contents import JOURNAL_KEYS, filler, flushed, journal_block, unflushed
-from e2e.releases.stored import HALVES, check_stored, compare, connect, read_stored, slots_by_group, write
+from e2e.releases.stored import check_stored, compare, connect, read_stored, slots_by_group, write
 
 LEVEL_WITHOUT_MOVES = 2
 MOVE_TIMEOUT_S = 180
@@ -68,11 +68,18 @@ def upgrade_servers(test, cluster):
         upgrade_test.restart(cluster, name)
 
 
-def move(test, cluster, expected, *words):
-    """Repeats the start: meta learns of a finished upgrade from the groups' next reports."""
+def move(test, cluster, owners, *words):
+    """Repeats the start: meta learns of a finished upgrade from the groups' next reports.
+
+    `owners` are the groups that have slots afterwards. A rebalance places slots by load, so their numbers vary.
+    """
+    def ended():
+        moving = json.loads(cluster.ctl_until_done("-o", "json", "moves"))["moves"]
+        return not moving and {gid for gid, owned in slots(cluster).items() if owned} == owners
+
     began = time.monotonic()
     cluster.ctl_until_done(*words, "--no-wait")
-    wait_for(f"the end of {' '.join(words)}", lambda: slots(cluster) == expected, MOVE_TIMEOUT_S, step=0.5)
+    wait_for(f"the end of {' '.join(words)}", ended, MOVE_TIMEOUT_S, step=0.5)
     test.say(f"{' '.join(words)}: {time.monotonic() - began:.1f} s")
 
 
@@ -102,13 +109,13 @@ def upgrade_and_move(test):
             load.start()
             release.upgrade()
             upgrade_servers(test, cluster)
-            move(test, cluster, HALVES, "rebalance")
+            move(test, cluster, {1, 2}, "rebalance")
             load.stop()
         finally:
             load.abandon()
         check_data(cluster, expected)
         # Now the second group alone answers for everything, scripts without keys included.
-        move(test, cluster, {1: [], 2: list(range(1024))}, "shard", "move", "2", "0-511")
+        move(test, cluster, {2}, "shard", "move", "2", "0-1023")
         check_data(cluster, expected)
         load.read_back()
         load.check()
