@@ -143,6 +143,14 @@ TEST_P(ClockAheadTest, AnExportHasWallTimes) {
   EXPECT_NEAR(time_at("consumer", -11), 0, 200) << "when its entry was delivered";
 }
 
+FillPlan PlanForTwoGroups() {
+  FillPlan plan;
+  for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
+    plan.owners[slot] = slot < shard::kSlots / 2 ? 1 : 2;
+  }
+  return plan;
+}
+
 class JumpInHoldTest : public BackupFixture {};
 
 TEST_F(JumpInHoldTest, ARestoreKeepsHeldKeysAndTheOtherGroupsTimes) {
@@ -170,10 +178,7 @@ TEST_F(JumpInHoldTest, TheRenewedHoldOutlastsTheJump) {
   cluster_.Run("SET {b}later v");
   ASSERT_EQ(Create().status(), absl::OkStatus());
   FakeCluster target(clock_, 2, /*serving=*/false);
-  FillPlan plan;
-  for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
-    plan.owners[slot] = slot < shard::kSlots / 2 ? 1 : 2;
-  }
+  FillPlan plan = PlanForTwoGroups();
   plan.now_ms = clock_.WallMillis();
   ASSERT_EQ(Fill(repository_, Find().value(), replay_, target, plan), absl::OkStatus());
   EXPECT_EQ(target.Run("EXISTS {b}held"), ":1\r\n");
@@ -187,10 +192,7 @@ TEST_F(JumpInHoldTest, AHoldHasOneStartInTargetsWhoseClocksAreBehind) {
   clock_.Advance(std::chrono::seconds(1));
   ASSERT_EQ(Create().status(), absl::OkStatus());
   FakeCluster target(behind, 2, /*serving=*/false);
-  FillPlan plan;
-  for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
-    plan.owners[slot] = slot < shard::kSlots / 2 ? 1 : 2;
-  }
+  FillPlan plan = PlanForTwoGroups();
   plan.now_ms = behind.WallMillis();
   plan.on_owned = [&behind](uint64_t, std::span<const shard::Slot>) {
     behind.Advance(std::chrono::seconds(1));

@@ -81,10 +81,10 @@ class GroupSender {
     return absl::OkStatus();
   }
 
-  // The state may be dated after the target's clocks. Its `own` would then lift the target's log
-  // time, and with every portion again, because each begin has the target's newest calendar. So
-  // the offset takes the state's time to the target's present, and keys keep the TTL that they had.
-  // A hold gets no offset: its start must be the same in all targets, and fixes their conversion.
+  // A backup may be dated after the target's clocks. Each portion would then raise the target's log
+  // time again, because each begin uses the target's newest calendar. The offset maps the backup's
+  // time to the target's present, so keys keep their TTLs. A backup with a hold gets no offset,
+  // because the hold must start at the same time in all targets.
   absl::Status KeepOutOfFuture(uint64_t gid) {
     if (!clock_ || clock_->held_since_ms != 0) return absl::OkStatus();
     const exec::LogCalendar calendar = plan_.calendars[from_];

@@ -262,13 +262,13 @@ void MoveAttempt::Seal() {
   if (KDB_MUTANT(hand_over_before_seal)) HandOver();
 }
 
-// The target's `own` lifts its log time to that of the seal, as converted. What the conversion adds
-// would take the target past the source. A round would then lift the source too, and so each
-// portion would take both groups further ahead of their clocks. So that part must pass by itself.
+// The target raises its log time to the converted time of the seal. If the conversion adds time,
+// the target gets ahead of the source, and the next round raises the source too. Both groups would
+// run further ahead with each portion. So the source waits until the added time has passed.
 void MoveAttempt::AwaitTargetTime(int64_t target_ms) {
   const std::chrono::milliseconds excess(std::min(sealed_ms_ - target_ms, shift_ms_.value_or(0)));
   if (excess.count() <= 0) return HandOver();
-  // The wait is within `max_skew`. It may pass the freeze's limit, as the next seal would wait too.
+  // `max_skew` bounds the wait. The freeze limit does not, because a new seal would wait again.
   phase_ = Phase::kHandingOver;
   parts_.executor.PostAfter(excess, lifetime_.Guard([this] { HandOver(); }));
 }
