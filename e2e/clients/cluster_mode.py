@@ -4,7 +4,7 @@ import contextlib
 import subprocess
 
 from e2e.harness import instrumented
-from e2e.harness.cluster import Failure, die_with_parent, free_ports, http, wait_for
+from e2e.harness.cluster import Failure, die_with_parent, fetch, free_ports, wait_for
 
 
 @contextlib.contextmanager
@@ -19,7 +19,7 @@ def proxy(test, cluster, announce_host=None, crashes=False):
     with open(path, "ab") as log:
         process = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=cluster.env, preexec_fn=die_with_parent)
     try:
-        wait_for(f"a proxy in cluster mode (see {path})", lambda: http(admin, "/readyz")[0] == 200, 60)
+        wait_for(f"a proxy in cluster mode (see {path})", lambda: fetch(admin, "/readyz")[0] == 200, 60)
         yield port
         if crashes:
             return

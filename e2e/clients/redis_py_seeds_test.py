@@ -4,7 +4,7 @@ import importlib
 
 from e2e import harness
 from e2e.clients import cluster_mode, packages
-from e2e.harness.cluster import Cluster, wait_for
+from e2e.harness.cluster import Cluster, NotYet, wait_for
 
 
 def main(test):
@@ -22,8 +22,8 @@ def main(test):
     def answers():
         try:
             return client.get("seeded") == b"1"
-        except (redis.ConnectionError, redis.exceptions.ClusterError):
-            return False
+        except (redis.ConnectionError, redis.exceptions.ClusterError) as error:
+            raise NotYet(repr(error)) from None
 
     with Cluster(test.build, test.work / "cluster") as cluster, cluster_mode.proxy(test, cluster) as other:
         with cluster_mode.proxy(test, cluster, crashes=True) as port:

@@ -44,10 +44,7 @@ def expiry(client):
     expect("expireat", (client.expireat("py:e", at), client.expiretime("py:e")), (True, at))
     expect("getex", (client.getex("py:e", persist=True), client.pttl("py:e")), (b"v", -1))
     client.psetex("py:gone", 30, "v")
-    deadline = time.monotonic() + 20
-    while client.exists("py:gone"):
-        if time.monotonic() > deadline:
-            raise Failure("a key outlived its 30 ms")
+    wait_for("the expiry of a key that lives for 30 ms", lambda: not client.exists("py:gone"), 20)
     expect("ttl of nothing", client.ttl("py:gone"), -2)
 
 

@@ -8,7 +8,7 @@ import threading
 from e2e import harness
 from e2e.differential.connection_cases import CASES, PASSWORD_CASES, UNENDED_CASES, commands
 from e2e.harness import instrumented
-from e2e.harness.cluster import Cluster, Failure, die_with_parent, free_ports, http, wait_for
+from e2e.harness.cluster import Cluster, Failure, die_with_parent, fetch, free_ports, wait_for
 from e2e.harness.redis_client import Client, command
 from e2e.harness.redis_server import REFERENCE, RedisServer, redis_7_0
 
@@ -112,7 +112,7 @@ class PasswordProxy:
         with open(self.log, "wb") as log:
             self.process = subprocess.Popen(self.argv, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
                                             preexec_fn=die_with_parent)
-        wait_for("proxy with a password file", lambda: http(self.admin, "/readyz")[0] == 200, 60)
+        wait_for("proxy with a password file", lambda: fetch(self.admin, "/readyz")[0] == 200, 60)
         return self
 
     def __exit__(self, kind, value, trace):
@@ -120,13 +120,8 @@ class PasswordProxy:
         self.process.wait(20)
 
     def accepts(self, password):
-        try:
-            connection = Client(self.port)
-        except OSError:
-            return False
-        reply = connection.run_typed("AUTH", password)
-        connection.close()
-        return reply.value == b"OK"
+        with Client(self.port) as connection:
+            return connection.run_typed("AUTH", password).value == b"OK"
 
 
 def passwords(test, proxy, redis):

@@ -11,7 +11,7 @@ import threading
 import time
 
 from e2e.harness import Skip, instrumented, kv_api_abuse, percentiles, play_all, procfs, run
-from e2e.harness.cluster import Cluster, Failure, die_with_parent, http, wait_for
+from e2e.harness.cluster import Cluster, Failure, die_with_parent, fetch, http, wait_for
 from e2e.harness.prober import Prober
 from e2e.harness.redis_client import Client, command
 
@@ -168,7 +168,7 @@ def start_proxy(test, cluster):
     with open(test.work / "proxy-idle.log", "wb") as log:
         proxy = subprocess.Popen([*argv, "--max-clients", str(IDLE + 1000)], stdin=subprocess.DEVNULL, stdout=log,
                                  stderr=log, preexec_fn=die_with_parent)
-    wait_for("the idle clients' proxy", lambda: http(admin, "/readyz")[0] == 200, 30)
+    wait_for("the idle clients' proxy", lambda: fetch(admin, "/readyz")[0] == 200, 30)
     return proxy
 
 

@@ -6,7 +6,7 @@ import pathlib
 import signal
 
 from e2e.harness import run
-from e2e.harness.cluster import Cluster, Failure, http, wait_for
+from e2e.harness.cluster import Cluster, Failure, fetch, wait_for
 from e2e.harness.damage import await_settled
 from e2e.harness.members import Server, member, voters
 from e2e.harness.quarantine import others_serve, says_why, set_all
@@ -112,7 +112,7 @@ def is_replaced(test, cluster, client, name, values):
     old = voters(cluster)[process["address"]]
     pathlib.Path(process["data"]).rename(f"{process['data']}.damaged")
     cluster.wait_restarted(cluster.kill([name]), refuse=False)
-    wait_for(f"{name} passive", lambda: "passive" in http(process["admin"], "/readyz")[1], 20)
+    wait_for(f"{name} passive", lambda: "passive" in fetch(process["admin"], "/readyz")[1], 20)
     member(cluster, "replace", 1, old, process["address"], "--wait")
     wait_for(f"{name} is ready", lambda: cluster.ready(name), 30)
     new = voters(cluster)[process["address"]]

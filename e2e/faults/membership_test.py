@@ -11,7 +11,7 @@ import signal
 import time
 
 from e2e.harness import Load, run
-from e2e.harness.cluster import Cluster, Failure, http, metric, wait_for
+from e2e.harness.cluster import Cluster, Failure, fetch, http, metric, wait_for
 from e2e.harness.members import Server, ask, member, members, voters
 from e2e.harness.snapshots import FLAGS, fill
 
@@ -42,7 +42,7 @@ def wipe(cluster, name):
     """It comes back on an empty directory, at its old address."""
     process = cluster.process(name)
     restart_on(cluster, name)
-    wait_for(f"{name} passive", lambda: "passive" in http(process["admin"], "/readyz")[1], 20)
+    wait_for(f"{name} passive", lambda: "passive" in fetch(process["admin"], "/readyz")[1], 20)
     return process["address"]
 
 

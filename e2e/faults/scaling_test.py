@@ -10,7 +10,7 @@ import time
 
 from e2e.harness import run
 from e2e.harness.bystanders import Bystanders
-from e2e.harness.cluster import Cluster, Failure, die_with_parent, wait_for
+from e2e.harness.cluster import Cluster, Failure, NotYet, die_with_parent, wait_for
 from e2e.harness.redis_client import Client, command
 
 BATCH = 500
@@ -58,10 +58,12 @@ def shares(cluster):
 
 
 def await_shares(cluster, wanted):
-    try:
-        wait_for("shares", lambda: shares(cluster) == wanted, 5, step=0.1)
-    except Failure:
-        expect("slots by group", shares(cluster), wanted)
+    def reached():
+        if (found := shares(cluster)) != wanted:
+            raise NotYet(f"the groups have {found}")
+        return True
+
+    wait_for(f"the shares {wanted}", reached, 5, step=0.1)
 
 
 class Waiting:

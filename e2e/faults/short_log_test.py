@@ -4,7 +4,7 @@ import pathlib
 import signal
 
 from e2e.harness import procfs, run
-from e2e.harness.cluster import Cluster, Failure, free_ports, http, wait_for
+from e2e.harness.cluster import Cluster, Failure, fetch, free_ports, wait_for
 from e2e.harness.quarantine import says_why
 from e2e.harness.redis_client import Client
 from e2e.harness.standalone import Standalone
@@ -80,7 +80,7 @@ def members_do_not_vote(test):
         cluster.signal([meta], signal.SIGSTOP)
         newest_segment(data_of(cluster, meta)).unlink()
         cluster.wait_restarted(cluster.kill([meta]), refuse=False)
-        wait_for(f"{meta} says why", lambda: LOST_END in http(cluster.process(meta)["admin"], "/readyz")[1], 20)
+        wait_for(f"{meta} says why", lambda: LOST_END in fetch(cluster.process(meta)["admin"], "/readyz")[1], 20)
 
 
 def the_only_copy_is_kept(test):

@@ -1,7 +1,7 @@
 """A leader whose syncs do not end gives up leadership and says so, does not lead again meanwhile, stays, and takes part again when its disk does."""
 
 from e2e.harness import Load, run
-from e2e.harness.cluster import Cluster, Failure, http, wait_for
+from e2e.harness.cluster import Cluster, Failure, fetch, http, wait_for
 from e2e.harness.redis_client import Client
 
 
@@ -34,7 +34,7 @@ def stall(test, cluster, client, number):
     marker.touch()
     try:
         wait_for("the stall is noticed", lambda: stalls(cluster, name) > before, 30)
-        said = wait_for("it is not ready", lambda: (r := http(cluster.process(name)["admin"], "/readyz"))[0] == 503 and r[1], 30)
+        said = wait_for("it is not ready", lambda: (r := fetch(cluster.process(name)["admin"], "/readyz"))[0] == 503 and r[1], 30)
         test.say(f"{name}: {said.strip()}")
         if "sync" not in said or "has not finished a sync" not in cluster.last_log(name, 50):
             raise Failure(f"{name} does not say why: {said}, {cluster.last_log(name)}")

@@ -75,7 +75,10 @@ def check_refused(cluster, when):
 def check_works(cluster):
     """Waits for each proxy in turn, because a transaction that has run must not be repeated."""
     def accepted(port):
-        reply = transaction(port, f"t{port}")
+        try:
+            reply = transaction(port, f"t{port}")
+        except ConnectionError as error:
+            raise Failure(f"a transaction lost its connection: {error}") from error
         return None if NOT_YET in str(reply).encode() else reply
 
     for port in cluster.redis_ports():

@@ -10,7 +10,7 @@ import time
 
 from e2e.harness import run
 from e2e.harness.backups import EmptyServers, Tool, run_all
-from e2e.harness.cluster import Cluster, Failure, free_ports, http, metric, wait_for
+from e2e.harness.cluster import Cluster, Failure, fetch, free_ports, metric, wait_for
 from e2e.harness.two_groups import OK, CheckingClient, expect, slot_of
 
 ACCOUNTS = [f"account{n}" for n in range(12)]
@@ -53,7 +53,7 @@ def archive(tool):
     address = f"127.0.0.1:{free_ports()}"
     process = tool.start("archive", "--interval", "1s", "--http", address)
     try:
-        wait_for("the archive's start", lambda: http(address, "/livez")[0] == 200, 30)
+        wait_for("the archive's start", lambda: fetch(address, "/livez")[0] == 200, 30)
         yield lambda: metric(address, "kdb_backup_window_end_timestamp_seconds")
     finally:
         process.terminate()

@@ -16,7 +16,7 @@ import yaml  # type: ignore[import]  # Debian has no stubs for it
 
 from e2e.harness import run
 from e2e.harness.backups import Archive, Tool
-from e2e.harness.cluster import Failure, die_with_parent, free_ports, http, wait_for
+from e2e.harness.cluster import Failure, NotYet, die_with_parent, fetch, free_ports, http, wait_for
 from e2e.harness.deployment import Deployment, addresses, kill, start
 from e2e.harness.slow_disk import SlowDisk
 
@@ -52,7 +52,7 @@ def prometheus(work, targets):
     argv = ["prometheus", "--config.file=prometheus.yml", "--storage.tsdb.path=tsdb", f"--web.listen-address={address}"]
     with open(work / "prometheus.log", "wb") as log, subprocess.Popen(argv, cwd=work, stderr=log, preexec_fn=die_with_parent) as process:
         try:
-            wait_for("Prometheus", lambda: http(address, "/-/ready")[0] == 200, 60, step=0.2)
+            wait_for("Prometheus", lambda: fetch(address, "/-/ready")[0] == 200, 60, step=0.2)
             yield address
         finally:
             process.kill()
@@ -97,18 +97,14 @@ class Dashboards:
 
     def expect(self, *alarms, board="overview", traffic=lambda: None):
         """Waits until the first row shows exactly these alarms. A busy machine can cause others for a while."""
-        seen = []
-
         def shown():
             traffic()
-            seen[:] = sorted(self.alarms(board))
-            return seen == sorted(alarms)
+            if (seen := sorted(self.alarms(board))) != sorted(alarms):
+                raise NotYet(f"the first row shows {seen}")
+            return True
 
-        try:
-            wait_for(f"{board} to show {sorted(alarms)}", shown, 90, step=0.5)
-        except Failure as error:
-            raise Failure(f"{error}; the first row shows {seen}") from None
-        self.test.say(f"{board}: {seen or 'nothing is wrong'}")
+        wait_for(f"{board} to show {sorted(alarms)}", shown, 90, step=0.5)
+        self.test.say(f"{board}: {sorted(alarms) or 'nothing is wrong'}")
 
 
 def healthy(boards, client):

@@ -1,6 +1,5 @@
 """A standalone starts on the directory and the redis.conf of a Redis. It serves all of the dump or nothing, and never changes it."""
 
-import socket
 
 from e2e.harness import instrumented, run
 from e2e.harness.backups import expect_keys, fill, keys_of
@@ -52,11 +51,6 @@ def killed_import(test, port, folder):
     expect("the state after the kill", node.state().get("importing"), True)
 
 
-def listens(port):
-    with socket.socket() as probe:
-        return probe.connect_ex(("127.0.0.1", port)) == 0
-
-
 def replace_redis(test):
     port, folder = free_ports(1), test.work / "redis"
     keys = dump_of_redis(folder)
@@ -66,8 +60,7 @@ def replace_redis(test):
     conf = test.work / "redis.conf"
     conf.write_bytes(b"# saved on Windows\r\nrequirepass 'a b'\r\nnotify-keyspace-events Ex\r\nappendonly yes\r\n")
     node = Standalone(test, folder.name, port, conf=conf)
-    wait_for("the port", lambda: listens(port), instrumented.seconds(60))
-    with node.client() as client:
+    with wait_for("the port", node.client, instrumented.seconds(60)) as client:
         expect("AUTH", client.run("AUTH", "a b"), OK)
         expect_keys("as soon as the port is open", keys_of(client), keys)
     with node:

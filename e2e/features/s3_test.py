@@ -12,7 +12,7 @@ import time
 
 from e2e.harness import instrumented, run
 from e2e.harness.backups import EmptyServers, Tool, expect_keys, fill, keys_of, rest_of, run_all
-from e2e.harness.cluster import Failure, free_ports, http, metric, wait_for
+from e2e.harness.cluster import Failure, free_ports, metric, wait_for
 from e2e.harness.s3_relay import Fault, Relay
 from e2e.harness.seaweed import BUCKET, KEY_ID, SECRET, Seaweed
 from e2e.harness.two_groups import OK, CheckingClient, expect, slot_of, two_groups
@@ -117,7 +117,7 @@ def outages(test, tool, weed, relay, source):
     def archive_metric(name):
         if archive.poll() is not None:
             raise Failure(f"the archive ended: {archive.stdout.read()}")
-        return metric(address, f"kdb_backup_{name}") if http(address, "/livez")[0] == 200 else 0
+        return metric(address, f"kdb_backup_{name}")
 
     def catch_up():
         now = time.time() + 0.1

@@ -135,6 +135,7 @@ def outages(cluster):
     cluster.ctl_until_done("user", "delete", "default")
 
     def is_open():
+        """The proxy closes a connection that it accepted just before it learned of the deletion."""
         with Client(cluster.redis_ports()[0]) as client:
             return client.run("GET", "far") == b"4"
 

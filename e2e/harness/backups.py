@@ -10,7 +10,7 @@ import time
 from typing import Any, Iterable, Optional
 
 from e2e.harness import Test, instrumented
-from e2e.harness.cluster import SHARED_DISK, SMALL_SEGMENTS, Failure, die_with_parent, free_ports, http, metric, wait_for
+from e2e.harness.cluster import SHARED_DISK, SMALL_SEGMENTS, Failure, die_with_parent, fetch, free_ports, metric, wait_for
 from e2e.harness.redis_client import Client, ErrorReply
 
 READS: dict[bytes, tuple[Any, ...]] = {
@@ -77,7 +77,7 @@ class Archive:
     def metric(self, name: str) -> float:
         if self.process.poll() is not None:
             raise Failure(f"the archive ended: {self.process.communicate()[0]}")
-        return float(metric(self.address, f"kdb_backup_{name}")) if http(self.address, "/livez")[0] == 200 else 0
+        return float(metric(self.address, f"kdb_backup_{name}"))
 
     def catch_up(self) -> str:
         """Returns a time at which all that was written so far can be restored."""
@@ -127,7 +127,7 @@ class EmptyServers:
         with open(self.dir / f"{name}.log", "ab") as log:
             self.processes[name] = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=os.environ | self.env,
                                                     preexec_fn=die_with_parent)
-        wait_for(f"the start of {name}", lambda: http(admin, "/livez")[0] == 200, 30)
+        wait_for(f"the start of {name}", lambda: fetch(admin, "/livez")[0] == 200, 30)
 
     def kill(self, name: str) -> None:
         process = self.processes.pop(name)
@@ -141,7 +141,7 @@ class EmptyServers:
         """Starts the proxy if it does not run yet."""
         if "proxy" not in self.processes:
             self.start("proxy")
-            wait_for("the proxy's catalog", lambda: http(self.addresses["proxy"][1], "/readyz")[0] == 200, 30)
+            wait_for("the proxy's catalog", lambda: fetch(self.addresses["proxy"][1], "/readyz")[0] == 200, 30)
         return Client(self.port, instrumented.seconds(30))
 
     def ctl(self, *args: str) -> str:

@@ -15,8 +15,12 @@ import subprocess
 import time
 import urllib.error
 import urllib.request
+from collections.abc import Callable
+from http.client import IncompleteRead
+from typing import Any
 
 from e2e.harness import instrumented, procfs
+from e2e.harness.redis_client import ConnectionLost
 
 PORTS = 70  # kdbctl demo takes so many from its --port on
 GROUP_PORTS = 20  # and so many more for each group id after 1
@@ -49,22 +53,45 @@ class DataLost(Failure):
     """Acknowledged writes are gone, or a server refuses to start because its data is."""
 
 
-def wait_for(what, condition, timeout, step=POLL_S):
+class NotYet(Failure):
+    """Raised by a poll's condition, it makes wait_for try again. Anywhere else, it is a failure."""
+
+
+def wait_for(what: str, condition: Callable[[], Any], timeout: float, step: float = POLL_S) -> Any:
     """Returns condition()'s first true value; fails after `timeout` seconds (more when instrumented, or if the machine may be busy).
+
+    It also tries again after NotYet, and after the loss of a connection that this try opened: by Client, fetch() or metric().
+    The timeout's message names the last such error. All other errors end the poll at once. That includes the loss of a Client
+    that was open before the try, because it cannot come back.
 
     A costly condition is checked less often, because polling slows down the servers. To catch a short moment, give a step below POLL_S.
     """
     timeout = instrumented.seconds(instrumented.limit(timeout))
     deadline = time.monotonic() + timeout
+    last_error = ""
     while True:
         began = time.monotonic()
-        value = condition()
-        if value:
-            return value
+        try:
+            if value := condition():
+                return value
+        except (NotYet, ConnectionLost) as error:
+            if isinstance(error, ConnectionLost) and error.opened < began:
+                raise Failure(f"{what}: lost a connection that was already open: {error}") from error
+            last_error = f"; last error: {error}"
         if time.monotonic() > deadline:
-            raise Failure(f"{what}: not within {timeout} s")
+            raise Failure(f"{what}: not within {timeout} s{last_error}")
         spare = 0 if step < POLL_S or instrumented.TIMED else min(3 * (time.monotonic() - began), LONGEST_POLL_S)
         time.sleep(max(step, spare))
+
+
+def until_success(what: str, run: Callable[[], "subprocess.CompletedProcess[str]"], timeout: float) -> str:
+    """Repeats a program until it succeeds, and returns its output. The timeout's message has its last error output."""
+    def succeeded() -> "subprocess.CompletedProcess[str]":
+        if (result := run()).returncode != 0:
+            raise NotYet(result.stderr.strip())
+        return result
+
+    return str(wait_for(what, succeeded, timeout, step=0.05).stdout)
 
 
 def free_ports(count=PORTS):
@@ -87,20 +114,33 @@ def free_ports(count=PORTS):
     raise Failure(f"no {count} free ports in a row between {FIRST_PORT} and {LAST_PORT}")
 
 
+def fetch(address: str, path: str, timeout: float = 2) -> tuple[int, str]:
+    """Status and body, for polls; status 0 if no reply came in time. NotYet: the connection was refused, reset or closed."""
+    try:
+        try:
+            reply = _DIRECT.open(f"http://{address}{path}", timeout=timeout)
+        except urllib.error.HTTPError as error:
+            reply = error
+        with reply:
+            return reply.status, reply.read().decode()
+    except (OSError, IncompleteRead) as error:
+        cause = error.reason if isinstance(error, urllib.error.URLError) else error
+        if isinstance(cause, (ConnectionError, IncompleteRead)):
+            raise NotYet(f"{address}{path}: {cause}") from None
+        return 0, str(error)
+
+
 def http(address, path, timeout=2):
     """Status and body; status 0 when nobody answers."""
     try:
-        with _DIRECT.open(f"http://{address}{path}", timeout=timeout) as reply:
-            return reply.status, reply.read().decode()
-    except urllib.error.HTTPError as e:
-        return e.code, e.read().decode()
-    except OSError as e:
-        return 0, str(e)
+        return fetch(address, path, timeout)
+    except NotYet as error:
+        return 0, str(error)
 
 
 def metric(address, family):
-    """The sum of a family of counters; 0 when there is none yet."""
-    status, text = http(address, "/metrics", timeout=10)
+    """The sum of a family of counters; 0 when there is none yet. NotYet as of fetch()."""
+    status, text = fetch(address, "/metrics", timeout=10)
     if status != 200:
         raise Failure(f"{address} shows no metrics: {status}")
     return sum(float(line.split()[-1]) for line in text.splitlines() if line.startswith((f"{family} ", f"{family}{{")))
@@ -332,13 +372,7 @@ class Cluster:
 
     def ctl_until_done(self, *args, timeout=20):
         """Repeats kdbctl until it succeeds; fails with what it said last."""
-        timeout = instrumented.seconds(instrumented.limit(timeout))
-        deadline = time.monotonic() + timeout
-        while (reply := self.ctl(*args)).returncode != 0:
-            if time.monotonic() > deadline:
-                raise Failure(f"kdbctl {' '.join(args)}: after {timeout} s still {reply.stderr.strip()}")
-            time.sleep(0.05)
-        return reply.stdout
+        return until_success(f"kdbctl {' '.join(args)}", lambda: self.ctl(*args), timeout)
 
     def members(self, gid=1):
         """kdbctl's status of a group, each with the name of its process."""

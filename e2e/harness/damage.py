@@ -6,7 +6,7 @@ import pathlib
 import random
 
 from e2e.harness.backups import run_all
-from e2e.harness.cluster import http, wait_for
+from e2e.harness.cluster import fetch, wait_for
 from e2e.harness.deployment import Deployment, Server
 from e2e.harness.redis_client import Client
 
@@ -53,7 +53,7 @@ def flip_in_table(server: Server) -> None:
 
 
 def await_quarantine(server: Server) -> None:
-    wait_for(f"{server.name} in quarantine", lambda: "in quarantine" in http(server.admin, "/readyz")[1], 60, step=0.1)
+    wait_for(f"{server.name} in quarantine", lambda: "in quarantine" in fetch(server.admin, "/readyz")[1], 60, step=0.1)
 
 
 def digests(directory: pathlib.Path, pattern: str = "**/*") -> dict[pathlib.Path, bytes]:

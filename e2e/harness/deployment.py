@@ -46,9 +46,12 @@ class Server:
             self.process = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=log, stderr=log, group=self.unix_group, preexec_fn=die_with_parent)
 
     def answers(self, probe: str) -> bool:
+        self._check_running()
+        return http(self.admin, probe)[0] == 200
+
+    def _check_running(self) -> None:
         if self.ended_by_itself():
             raise Failure(f"{self.name} has ended: see {self.log}")
-        return http(self.admin, probe)[0] == 200
 
     def ended_by_itself(self) -> bool:
         return self.process is not None and self.process.poll() is not None
@@ -61,6 +64,7 @@ class Server:
             wait_for(f"the stop of {self.name}", lambda: halted(pid), 20, step=0.002)
 
     def metric(self, family: str) -> float:
+        self._check_running()
         return float(metric(self.admin, family))
 
 

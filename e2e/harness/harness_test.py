@@ -15,18 +15,20 @@ import time
 import types
 import unittest
 import unittest.mock
+from collections.abc import Callable
 
 from e2e.chaos import verdict
 from e2e.differential.churn import Churn
 from e2e.harness import Skip, instrumented, missing, play_all
 from e2e.harness.bystanders import Bystanders, judge_leaderless
-from e2e.harness.cluster import PORTS, Cluster, Failure, free_ports
+from e2e.harness.cluster import PORTS, Cluster, Failure, NotYet, fetch, free_ports, http, metric, until_success, wait_for
 from e2e.harness.prober import Probe, Prober, _Lane
 from e2e.harness.redis_client import Client, Reply, command, decode
 from e2e.harness.writers import Writers
 
 SERVER = ["cat"]
 ARRAY = b"*3\r\n$1\r\na\r\n%1\r\n+k\r\n:1\r\n*-1\r\n"
+UNAVAILABLE = b"HTTP/1.0 503 Service Unavailable\r\n\r\nstarting"
 
 
 class Doubling(socketserver.StreamRequestHandler):
@@ -53,6 +55,18 @@ class Resetting(socketserver.BaseRequestHandler):
     def handle(self):
         self.request.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
         self.request.close()
+
+
+def answering(*answers: bytes) -> type[socketserver.BaseRequestHandler]:
+    """Each connection gets the next answer, and then its end. The last answer repeats."""
+    left = list(answers)
+
+    class Answering(socketserver.BaseRequestHandler):
+        def handle(self) -> None:
+            self.request.recv(1 << 16)
+            self.request.sendall(left.pop(0) if len(left) > 1 else left[0])
+
+    return Answering
 
 
 class Server(socketserver.ThreadingTCPServer):
@@ -163,6 +177,82 @@ class ClientTest(unittest.TestCase):
             self.assertEqual([client.reply() for _ in range(6)], [b"+OK", b"-ERR no", b":1", None, b"", b"a\r\nb"])
             with self.assertRaisesRegex(ConnectionError, "ended"):
                 client.reply()
+
+
+class PollTest(unittest.TestCase):
+    """A poll with the timeout 0 tries once."""
+
+    def setUp(self) -> None:
+        self.pauses = self.enterContext(unittest.mock.patch("time.sleep"))
+        self.enterContext(unittest.mock.patch.object(instrumented, "HANG_S", 0))
+
+    @staticmethod
+    def ping(port: int) -> bool:
+        with Client(port) as client:
+            return bool(client.run("PING") == b"+PONG")
+
+    def test_it_returns_the_first_true_value(self) -> None:
+        self.assertEqual(wait_for("a value", unittest.mock.Mock(side_effect=[None, NotYet(), 0, 7]), 60), 7)
+
+    def test_a_closed_connection_means_not_yet(self) -> None:
+        port = Server(self, answering(b"", b"$4\r\nPO", b"+PONG\r\n")).port
+        wait_for("a pong", lambda: self.ping(port), 60)
+        self.assertEqual(self.pauses.call_count, 2)
+
+    def test_a_cut_http_reply_means_not_yet(self) -> None:
+        whole = b"HTTP/1.0 200 OK\r\nContent-Length: 7\r\n\r\nkeys 3\n"
+        address = f"127.0.0.1:{Server(self, answering(b'', whole[:-2], whole)).port}"
+        self.assertEqual(wait_for("keys", lambda: metric(address, "keys"), 60), 3)
+        self.assertEqual(self.pauses.call_count, 2)
+
+    def test_the_timeout_names_a_refusal_or_a_reset(self) -> None:
+        asks: list[Callable[[int], object]] = [
+            self.ping, lambda port: fetch(f"127.0.0.1:{port}", "/readyz"), lambda port: metric(f"127.0.0.1:{port}", "keys")]
+        for port, words in ((free_ports(1), "refused"), (Server(self, Resetting).port, "(reset|Broken pipe)")):
+            for ask in asks:
+                with self.assertRaisesRegex(Failure, f"^an answer: not within .*; last error: .*{port}.*{words}"):
+                    wait_for("an answer", lambda: ask(port), 0)
+
+    def test_the_timeout_names_the_last_error(self) -> None:
+        condition = unittest.mock.Mock(side_effect=[NotYet("first"), NotYet("second"), False])
+        with unittest.mock.patch("time.monotonic", lambda: condition.call_count * instrumented.SLOWDOWN):
+            with self.assertRaisesRegex(Failure, "s; last error: second$"):
+                wait_for("a value", condition, 2)
+
+    def test_the_loss_of_an_older_connection_fails_at_once(self) -> None:
+        port = Server(self, answering(b"")).port
+
+        def inner_poll() -> None:
+            with Client(port) as client:
+                wait_for("a pong", lambda: client.run("PING"), 60)
+
+        for poll in (inner_poll, lambda: wait_for("an outer poll", inner_poll, 60)):
+            with self.assertRaisesRegex(Failure, "^a pong: lost a connection that was already open"):
+                poll()
+        self.pauses.assert_not_called()
+
+    def test_other_errors_fail_at_once(self) -> None:
+        for error in (Failure(), AssertionError(), TimeoutError(), BrokenPipeError(), FileNotFoundError()):
+            with self.assertRaises(type(error)) as raised:
+                wait_for("a value", unittest.mock.Mock(side_effect=[error, True]), 60)
+            self.assertIs(raised.exception, error)
+        address = f"127.0.0.1:{Server(self, answering(UNAVAILABLE)).port}"
+        with self.assertRaisesRegex(Failure, "shows no metrics: 503"):
+            wait_for("keys", lambda: metric(address, "keys"), 60)
+        self.pauses.assert_not_called()
+
+    def test_outside_a_poll_a_refusal_is_a_failure_or_the_status_0(self) -> None:
+        address = f"127.0.0.1:{free_ports(1)}"
+        with self.assertRaises(Failure):
+            metric(address, "keys")
+        self.assertEqual(http(address, "/readyz")[0], 0)
+        self.assertEqual(http(f"127.0.0.1:{Server(self, answering(UNAVAILABLE)).port}", "/readyz"), (503, "starting"))
+
+    def test_a_program_is_repeated_until_it_succeeds(self) -> None:
+        failed, done = subprocess.CompletedProcess([], 1, "", "no leader\n"), subprocess.CompletedProcess([], 0, "done", "")
+        self.assertEqual(until_success("kdbctl", unittest.mock.Mock(side_effect=[failed, done]), 60), "done")
+        with self.assertRaisesRegex(Failure, "last error: no leader$"):
+            until_success("kdbctl", lambda: failed, 0)
 
 
 class PortsTest(unittest.TestCase):

@@ -5,7 +5,7 @@ import pathlib
 import subprocess
 
 from e2e.harness import instrumented
-from e2e.harness.cluster import Failure, die_with_parent, http, wait_for
+from e2e.harness.cluster import Failure, die_with_parent, fetch, http, wait_for
 
 
 class Server:
@@ -34,7 +34,7 @@ class Server:
         with open(self.log, "ab") as log:
             self.process = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
                                             preexec_fn=die_with_parent)
-        wait_for(f"{self.name} started", lambda: http(self.admin, "/startupz")[0] == 200, 20)
+        wait_for(f"{self.name} started", lambda: fetch(self.admin, "/startupz")[0] == 200, 20)
         return self
 
     def ready(self):

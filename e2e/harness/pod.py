@@ -6,7 +6,7 @@ import os
 import subprocess
 import threading
 
-from e2e.harness.cluster import PATIENCE_S, Failure, die_with_parent, http, wait_for
+from e2e.harness.cluster import PATIENCE_S, Failure, die_with_parent, fetch, wait_for
 
 MIB = 1 << 20
 POD_MIB = 512
@@ -29,7 +29,7 @@ class PatientProxy:
         self.pid = self.process.pid
 
     def __enter__(self):
-        wait_for("the patient proxy", lambda: http(self.admin, "/readyz")[0] == 200, 60)
+        wait_for("the patient proxy", lambda: fetch(self.admin, "/readyz")[0] == 200, 60)
         return self
 
     def __exit__(self, kind, *_):

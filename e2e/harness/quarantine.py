@@ -1,6 +1,6 @@
 """What must hold while a replica is in quarantine."""
 
-from e2e.harness.cluster import Failure, http, wait_for
+from e2e.harness.cluster import Failure, fetch, http, wait_for
 from e2e.harness.prober import Prober
 
 PIPELINE = 50
@@ -21,7 +21,7 @@ def set_all(client, values):
 
 def says_why(test, cluster, name, reason=""):
     """The process runs, and says everywhere that it does not serve, and what to do."""
-    wait_for(f"{name} is in quarantine", lambda: "in quarantine" in http(cluster.process(name)["admin"], "/readyz")[1], 20)
+    wait_for(f"{name} is in quarantine", lambda: "in quarantine" in fetch(cluster.process(name)["admin"], "/readyz")[1], 20)
     wait_for(f"{name}'s metric tells", lambda: cluster.metric(name, "kdb_quarantined") == 1, 20)
     wait_for(f"{name}'s log tells", lambda: "is in quarantine" in cluster.last_log(name, 50), 20)
     status, said = http(cluster.process(name)["admin"], "/readyz")

@@ -2,6 +2,8 @@
 
 import io
 import socket
+import ssl
+import time
 
 from e2e.harness import instrumented
 
@@ -10,6 +12,7 @@ LINES = b"+-:,#_("
 BLOBS = b"$=!"
 LISTS = b"*~>%"
 MAP = ord("%")
+_LOST = (ConnectionError, ssl.SSLEOFError, ssl.SSLZeroReturnError)
 
 
 def command(*args):
@@ -28,6 +31,14 @@ def inline_command(args):
 
 class ErrorReply(bytes):
     """The line of an error, with its `-`."""
+
+
+class ConnectionLost(ConnectionError):
+    """A client's connection was refused, reset or closed. `opened` is the time.monotonic() at which it began to connect."""
+
+    def __init__(self, text: str, opened: float) -> None:
+        super().__init__(text)
+        self.opened = opened
 
 
 class Reply:
@@ -101,14 +112,18 @@ def _typed(reader):
 
 
 class Client:
-    """Blocks; not thread-safe. OSError: the connection broke, or no reply came in time."""
+    """Blocks; not thread-safe. ConnectionLost: the connection broke. TimeoutError: no reply came in time."""
 
     def __init__(self, port, timeout=instrumented.seconds(60), tls=None):
         """`tls` is an ssl.SSLContext."""
-        self.socket = socket.create_connection(("127.0.0.1", port), timeout=timeout)
-        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        if tls is not None:
-            self.socket = tls.wrap_socket(self.socket, server_hostname="127.0.0.1")
+        self._port, self._opened = port, time.monotonic()
+        try:
+            self.socket = socket.create_connection(("127.0.0.1", port), timeout=timeout)
+            self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            if tls is not None:
+                self.socket = tls.wrap_socket(self.socket, server_hostname="127.0.0.1")
+        except _LOST as error:
+            raise self._lost(error) from None
         self.reader = self.socket.makefile("rb")
 
     def __enter__(self):
@@ -121,17 +136,26 @@ class Client:
         self.reader.close()
         self.socket.close()
 
+    def _lost(self, error: OSError) -> ConnectionLost:
+        return error if isinstance(error, ConnectionLost) else ConnectionLost(f"port {self._port}: {error}", self._opened)
+
     def send(self, data):
-        self.socket.sendall(data)
+        try:
+            self.socket.sendall(data)
+        except _LOST as error:
+            raise self._lost(error) from None
 
     def reply(self):
         """Returns a bulk's bytes, a list, None for nil, or the line of any other reply with its first character."""
-        line, count = _head(self.reader)
-        if line[0] in LINES:
-            return ErrorReply(line[:-2]) if line.startswith(b"-") else line[:-2]
-        if count is None:
-            return None
-        return _blob(self.reader, count)[:-2] if line[0] in BLOBS else [self.reply() for _ in range(count)]
+        try:
+            line, count = _head(self.reader)
+            if line[0] in LINES:
+                return ErrorReply(line[:-2]) if line.startswith(b"-") else line[:-2]
+            if count is None:
+                return None
+            return _blob(self.reader, count)[:-2] if line[0] in BLOBS else [self.reply() for _ in range(count)]
+        except _LOST as error:
+            raise self._lost(error) from None
 
     def run(self, *args):
         self.send(command(*args))
@@ -144,14 +168,20 @@ class Client:
     def run_typed(self, *args):
         """Returns a Reply, which keeps the kind of each element."""
         self.send(command(*args))
-        return _typed(self.reader)
+        try:
+            return _typed(self.reader)
+        except _LOST as error:
+            raise self._lost(error) from None
 
     def raw_reply(self):
         """Returns the next reply as the bytes that arrived."""
-        line, count = _head(self.reader)
-        if count is None:
-            return line
-        return line + (_blob(self.reader, count) if line[0] in BLOBS else b"".join(self.raw_replies(count)))
+        try:
+            line, count = _head(self.reader)
+            if count is None:
+                return line
+            return line + (_blob(self.reader, count) if line[0] in BLOBS else b"".join(self.raw_replies(count)))
+        except _LOST as error:
+            raise self._lost(error) from None
 
     def raw_replies(self, count):
         return [self.raw_reply() for _ in range(count)]

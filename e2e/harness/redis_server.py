@@ -1,6 +1,5 @@
 """A Redis server as a process of the test's own."""
 
-import contextlib
 import os
 import pathlib
 import shutil
@@ -89,6 +88,5 @@ class RedisServer:
     def _answers(self):
         if self.process.poll() is not None:
             raise Failure(f"{self.argv[0]} ended with {self.process.returncode}: {self.log.read_text(errors='replace')[-1000:]}")
-        with contextlib.suppress(OSError), Client(self.port) as client:
+        with Client(self.port) as client:
             return client.run("PING") == b"+PONG"
-        return False

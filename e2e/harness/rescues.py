@@ -8,7 +8,7 @@ import time
 from collections.abc import Iterable, Sequence
 from typing import Any
 
-from e2e.harness.cluster import Failure, die_with_parent, http, wait_for
+from e2e.harness.cluster import Failure, die_with_parent, fetch, wait_for
 from e2e.harness.deployment import SLOTS, Deployment, Server, addresses, await_replicas, slots_in
 from e2e.harness.ledger import Ledger
 from e2e.harness.two_groups import expect
@@ -42,7 +42,7 @@ def await_no_leader(cluster: Deployment, *gids: int) -> None:
 
 def await_fenced(servers: Sequence[Server]) -> None:
     for server in servers:
-        wait_for(f"the fence of {server.name}", lambda s=server: "abandoned" in http(s.admin, "/readyz")[1], 30, step=0.1)
+        wait_for(f"the fence of {server.name}", lambda s=server: "abandoned" in fetch(s.admin, "/readyz")[1], 30, step=0.1)
         expect(f"{server.name} is ready", server.answers("/readyz"), False)
 
 

@@ -32,10 +32,7 @@ class Fetched:
                        for family in ("kdb_snapshot_fetched_bytes_total", "kdb_snapshots_installed_total")}
 
     def _since(self, family):
-        try:
-            now = self.cluster.metric(self.name, family)
-        except Failure:  # it is being started
-            return 0
+        now = self.cluster.metric(self.name, family)
         return now - self.before[family] if self.cluster.process(self.name)["pid"] == self.pid else now
 
     def megabytes(self):
