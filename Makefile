@@ -23,7 +23,7 @@ VERSION := $(shell awk '/^project/ {print $$3}' CMakeLists.txt)
 IMAGE ?= eraftkdb/eraftkdb:$(VERSION)
 
 .PHONY: help version build-deps deps test-deps build package package-test image release kind-up kind-down kube-tools manifests test lint
-.PHONY: quick-test-deps core-test-deps client-test-deps test-full test-quarter test-clients test-all image-programs image-test archive archive-test
+.PHONY: quick-test-deps core-test-deps s3-test-deps client-test-deps test-full test-quarter test-clients test-all image-programs image-test archive archive-test
 .PHONY: sanitize sanitize-changed tsan fuzz sim mutants bench faults chaos soak upgrade-test demo clean
 
 ##@ Get started
@@ -88,9 +88,12 @@ quick-test-deps: build-deps
 core-test-deps: quick-test-deps
 	@if [ "$${DEPS:-}" != skip ]; then scripts/deps.sh scripts/full_test_packages.txt; fi
 
-client-test-deps: core-test-deps
-	@if [ "$${DEPS:-}" != skip ]; then scripts/deps.sh scripts/client_packages.txt; fi
+s3-test-deps: quick-test-deps
+	@if [ "$${DEPS:-}" != skip ]; then scripts/deps.sh <(printf '%s\n' curl openssl); fi
 	@if [ "$${DEPS:-}" != skip ]; then scripts/conda_tool.sh build/tools/seaweedfs seaweedfs=4.18 || [ $$? -eq 77 ]; fi
+
+client-test-deps: core-test-deps s3-test-deps
+	@if [ "$${DEPS:-}" != skip ]; then scripts/deps.sh scripts/client_packages.txt; fi
 
 test-deps: deps client-test-deps  ## everything: also pip, npm, Maven, Sidekiq, PHP, and with micromamba newer Redis, Valkey and SeaweedFS
 
@@ -203,20 +206,20 @@ NO_ASLR = $(shell setarch -R true 2>/dev/null && echo setarch -R)
 # The defaults, 256 MiB of freed memory and 30 frames for each allocation, make the simulation take 50 % longer.
 sanitize sanitize-changed: export ASAN_OPTIONS ?= quarantine_size_mb=32:malloc_context_size=6
 LSAN := print_suppressions=0 suppressions=$(CURDIR)/cmake/lsan.supp
-sanitize: test-deps  ## all tests under ASan and UBSan
+sanitize: test-deps  ## all tests under ASan and UBSan; QUARTER=1 to 4: a quarter of them
 	$(call build_preset,asan)
-	@LSAN_OPTIONS='$(LSAN)' $(NO_ASLR) $(CTEST) --test-dir build/asan -j $(JOBS)
+	@LSAN_OPTIONS='$(LSAN)' $(NO_ASLR) $(CTEST) --test-dir build/asan -j $(JOBS) $(if $(filter file,$(origin QUARTER)),,-I $(EVERY_FOURTH))
 
 # There TSan ignores what libraries do that are not instrumented, else it reports what gRPC and RocksDB do among
 # themselves. It then misses what the standard library's compiled part does with our strings: all other tests run without.
 LIBRARY_TESTS := ^(ctl|member|meta|operator_tasks|proxy|rocks|rpc|server|testing_rocks)\.
-tsan: deps  ## unit and simulation tests, and the process tests of blocking, limits and order, under TSan
+tsan: deps quick-test-deps  ## unit and simulation tests, and the process tests of blocking, limits and order, under TSan
 	$(call build_preset,tsan)
 	@$(NO_ASLR) $(CTEST) --test-dir build/tsan -j $(JOBS) -L 'unit|sim' -E '$(LIBRARY_TESTS)'
 	@TSAN_OPTIONS='ignore_noninstrumented_modules=1 suppressions=$(CURDIR)/cmake/tsan.supp' \
 	  $(NO_ASLR) $(CTEST) --test-dir build/tsan -j $(JOBS) -R '$(LIBRARY_TESTS)|^process\.(blocking|limits|order)$$'
 
-sanitize-changed: deps  ## unit tests of the packages that changed after SINCE (HEAD), under ASan, UBSan and TSan; limits: SANITIZE_PACKAGES, SANITIZE_SECONDS
+sanitize-changed: deps quick-test-deps  ## unit tests of the packages that changed after SINCE (HEAD), under ASan, UBSan and TSan; limits: SANITIZE_PACKAGES, SANITIZE_SECONDS
 	@$(NO_ASLR) scripts/sanitize_changed.py $(or $(SINCE),HEAD) -j $(JOBS) --packages $(SANITIZE_PACKAGES) --seconds $(SANITIZE_SECONDS) \
 	  --lsan-options '$(LSAN)' --library-tests '$(LIBRARY_TESTS)'
 
@@ -246,7 +249,7 @@ bench: deps  ## beside Redis, etcd and Kvrocks: a table, build/bench/summary.{md
 	$(call build_preset,release,binaries bench_clients kdb-sim)
 	@python3 -B -m e2e.bench.bench --build build/release --dir build/bench $(BENCH)
 
-faults: deps build  ## the full fault run on real processes (ROUNDS=100)
+faults: deps s3-test-deps build  ## the full fault run on real processes (ROUNDS=100)
 	@e2e/faults/run build/release $${ROUNDS:-100}
 
 chaos: deps build  ## MINUTES (3) of faults of every kind under load, judged by Porcupine: build/chaos/report.{md,json}; SEED=n

@@ -4,6 +4,7 @@ set -euo pipefail
 image=$1
 name=kdb-image-test-$$-$RANDOM
 port=
+command -v redis-cli >/dev/null || { echo "image test: redis-cli is missing: install the package redis-tools" >&2; exit 1; }
 
 clean_up() {
   local status=$?

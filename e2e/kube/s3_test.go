@@ -19,9 +19,10 @@ func (e *env) startS3() string {
 	e.Helper()
 	weed, err := filepath.EvalSymlinks(filepath.Join(e.root, "build", "tools", "seaweedfs", "bin", "weed"))
 	if err != nil {
-		e.Fatalf("SeaweedFS is missing: run make test-deps: %v", err)
+		e.Fatalf("SeaweedFS is missing: run make s3-test-deps: %v", err)
 	}
-	users := filepath.Join(e.TempDir(), "s3.json")
+	// If the suite runs in a container, the engine sees the checkout, but not the temporary directory.
+	users := filepath.Join(e.suite.dir, "s3.json")
 	user := spec{"name": "test", "credentials": []spec{{"accessKey": s3Key, "secretKey": s3Secret}}, "actions": []string{"Admin"}}
 	if err := os.WriteFile(users, []byte(e.json(spec{"identities": []spec{user}})), 0o644); err != nil {
 		e.Fatal(err)
