@@ -15,12 +15,14 @@ concurrency:
 jobs:
   ci:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    # Each run starts without caches, and the runners of a private repository have two cores.
+    timeout-minutes: 300
     steps:
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0
           persist-credentials: false
+      - uses: ./.github/actions/free-disk
       - run: .github/in-debian .ci/run
         env:
           # A push has no base, so it runs all stages.

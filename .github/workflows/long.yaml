@@ -18,12 +18,16 @@ jobs:
           - test-full TEST_SEED=
           - sim
           - mutants
-          - sanitize TEST_SEED=
+          # Under sanitizers, process tests run one at a time. Together they could exceed a job's six hours.
+          - sanitize TEST_SEED= QUARTER=1
+          - sanitize TEST_SEED= QUARTER=2
+          - sanitize TEST_SEED= QUARTER=3
+          - sanitize TEST_SEED= QUARTER=4
           - tsan
           - faults
           - chaos MINUTES=30
           - fuzz FUZZ_SECONDS=600
-          - kube-tools image kind-up e2e
+          - s3-test-deps kube-tools image kind-up e2e
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     steps:
@@ -31,4 +35,5 @@ jobs:
         with:
           fetch-depth: 0
           persist-credentials: false
+      - uses: ./.github/actions/free-disk
       - run: .github/in-debian bash -c "PATH=$PWD/build/tools:\$PATH make ${{ matrix.targets }}"

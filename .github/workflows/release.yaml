@@ -18,6 +18,7 @@ env:
 jobs:
   name:
     runs-on: ubuntu-24.04
+    timeout-minutes: 10
     outputs:
       image: ${{ steps.name.outputs.image }}
     steps:
@@ -43,13 +44,14 @@ jobs:
           - {architecture: amd64, runner: ubuntu-24.04, pgo: 1}
           - {architecture: arm64, runner: ubuntu-24.04-arm, pgo: 0}
     runs-on: ${{ matrix.runner }}
-    timeout-minutes: 120
+    timeout-minutes: 300
     env:
       IMAGE: ${{ needs.name.outputs.image }}
     steps:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
+      - uses: ./.github/actions/free-disk
       - run: .github/in-debian make kube-tools TOOLS=helm release IMAGE="$IMAGE" PGO=${{ matrix.pgo }}
       - name: Run a cluster of these programs
         run: .github/in-debian make demo CHECK=1 PGO=${{ matrix.pgo }}

@@ -18,13 +18,14 @@ jobs:
           - {debian: trixie, runner: ubuntu-24.04}
           - {debian: bookworm, runner: ubuntu-24.04-arm}
     runs-on: ${{ matrix.runner }}
-    timeout-minutes: 120
+    timeout-minutes: 300
     env:
       DEBIAN: ${{ matrix.debian }}
     steps:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
+      - uses: ./.github/actions/free-disk
       - run: .github/in-debian make demo CHECK=1 KDB_WERROR=OFF
       - run: .github/in-debian make test-full KDB_WERROR=OFF
 
@@ -34,11 +35,13 @@ jobs:
       matrix:
         runner: [ubuntu-24.04, ubuntu-24.04-arm]
     runs-on: ${{ matrix.runner }}
-    timeout-minutes: 150
+    timeout-minutes: 240
     steps:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
+      - uses: ./.github/actions/free-disk
+      - run: scripts/deps.sh <(echo redis-tools)
       - run: docker build --tag eraftkdb .
       - run: scripts/image_test.sh eraftkdb
       - run: docker build --target test --tag eraftkdb-test .
@@ -46,11 +49,12 @@ jobs:
 
   archive:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
+      - uses: ./.github/actions/free-disk
       - run: .github/in-debian make archive
       - name: Run it on Ubuntu
         run: scripts/archive_test.sh build/release/eraftkdb_*.tar.gz
