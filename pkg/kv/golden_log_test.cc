@@ -1,21 +1,20 @@
 // testdata/*.txt (pkg/testing/golden.h): logs, one entry a line, each with its result and digests
 // of the result's bytes and of the state behind it. Replicas of different builds must agree.
+// golden/README.md lists the kinds of lines.
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include <algorithm>
-#include <cctype>
 #include <deque>
-#include <map>
-#include <optional>
 #include <set>
 
 #include "absl/strings/escaping.h"
 #include "pkg/base/siphash.h"
+#include "pkg/kv/golden/log_line_test.h"
+#include "pkg/kv/golden/result_printer_test.h"
+#include "pkg/kv/golden/round_player_test.h"
 #include "pkg/kv/limits/database_meter.h"
 #include "pkg/kv/limits/limit_entries.h"
-#include "pkg/kv/loans/lender.h"
-#include "pkg/kv/loans/loan_fixture_test.h"
 #include "pkg/kv/moves/move_step.h"
 #include "pkg/kv/moves/pass_reader.h"
 #include "pkg/kv/replica_fixture_test.h"
@@ -24,7 +23,7 @@
 #include "pkg/testing/golden.h"
 #include "pkg/wire/import.h"
 
-namespace kdb::kv {
+namespace kdb::kv::golden {
 namespace {
 
 const hashcheck::HashRange kGoldenRange{.start = "key", .bytes = 1000};
@@ -34,88 +33,12 @@ constexpr std::string_view kAdvice =
     "(pkg/kv/FORMAT.md), with a log of its own in testdata. Only before the first release: "
     "regenerate with KDB_REGENERATE_GOLDEN=1, and read the diff.";
 
-// What stands before the separator; both go from `text`.
-std::string_view Take(std::string_view separator, std::string_view& text) {
-  const std::string_view part = text.substr(0, text.find(separator));
-  text.remove_prefix(std::min(part.size() + separator.size(), text.size()));
-  return part;
-}
-
-// "kind option=value ... rest".
-class Line {
- public:
-  explicit Line(std::string_view text) : kind_(Take(" ", text)) {
-    while (text.substr(0, text.find(' ')).find('=') != text.npos) {
-      std::string_view value = Take(" ", text);
-      const std::string_view option = Take("=", value);
-      options_[option] = value;
-    }
-    rest_ = text;
-  }
-
-  std::string_view kind() const { return kind_; }
-  std::string_view rest() const { return rest_; }
-  bool Has(std::string_view option) const { return options_.contains(option); }
-  std::string_view Text(std::string_view option) const { return options_.at(option); }
-  template <typename T>
-  T Number(std::string_view option, T otherwise) const {
-    return Has(option) ? static_cast<T>(std::stoll(std::string(Text(option)))) : otherwise;
-  }
-
- private:
-  std::string_view kind_;
-  std::map<std::string_view, std::string_view> options_;
-  std::string_view rest_;
-};
-
-// On one line; of a long one the beginning, for the digest has it all.
-std::string Printable(std::string_view bytes) {
-  while (bytes.ends_with("\r\n")) bytes.remove_suffix(2);
-  std::string line;
-  for (const unsigned char c : bytes) {
-    if (line.size() > 90) return line + "...";
-    if (c == '\n') {
-      line += ' ';
-    } else if (std::isprint(c) != 0) {
-      line += static_cast<char>(c);
-    } else if (c != '\r') {
-      line += fmt::format("\\x{:02x}", c);
-    }
-  }
-  return line;
-}
-
-// Codes are those of pkg/wire/FORMAT.md.
-std::string ResultText(std::string_view result) {
-  if (result.empty()) return "";
-  auto reply = wire::DecodeBatchReply(result);
-  if (!reply.ok()) return Printable(result) + "\n";
-  if (reply->code != wire::BatchCode::kExecuted) {
-    return fmt::format("batch code {}, last {}\n", static_cast<int>(reply->code), reply->last);
-  }
-  std::string text;
-  for (const wire::Result& op : reply->results) {
-    if (op.code != wire::ResultCode::kReply) {
-      text += fmt::format("code {}{}", static_cast<int>(op.code), op.reply.empty() ? "" : ": ");
-    }
-    if (op.lent) text += fmt::format(", slot {} is lent", *op.lent);
-    text += Printable(op.reply) + "\n";
-  }
-  return text;
-}
-
-std::string LoanText(const wire::Op& op, std::string_view reply) {
-  if (wire::IsLoanOp(op, wire::kRunCommand)) {
-    const auto run = wire::DecodeLoanMessage<wire::RunAnswer>(reply).value();
-    std::string steps;
-    for (const int64_t used : run.steps) steps += fmt::format(", {} steps", used);
-    return fmt::format("run: code {}, {} misses{}\n{}", static_cast<int>(run.code),
-                       run.misses.size(), steps, ResultText(run.results));
-  }
-  const auto kind = wire::DecodeLoanMessage<wire::LoanOp>(op.commands[0][1]).value().kind;
-  const auto answer = wire::DecodeLoanMessage<wire::LoanAnswer>(reply).value();
-  return fmt::format("loan op {}: code {}, {} bytes\n", static_cast<int>(kind),
-                     static_cast<int>(answer.code), answer.body.size());
+shard::Eviction PolicyOf(const Line& line) {
+  const std::string_view policy = line.Text("policy", "expiring_first");
+  if (policy == "any") return shard::Eviction::kAny;
+  if (policy == "only_expiring") return shard::Eviction::kOnlyExpiring;
+  EXPECT_EQ(policy, "expiring_first");
+  return shard::Eviction::kExpiringFirst;
 }
 
 // Applies a log to a replica of its own, and notes the commands in it.
@@ -124,70 +47,65 @@ class LogPlayer {
   explicit LogPlayer(std::set<std::string_view>& commands) : commands_(commands) {}
 
   std::string Play(const std::string& text) {
-    const Line line(text);
-    if (line.kind() == "round") return PlayRound(line);
+    const Line line(text, defaults_);
+    const std::string_view kind = line.kind();
+    if (kind == "locks") return rounds_.PlayLocks();
+    if (kind == "peer") return rounds_.PlayAtPeer(line, OpsOf(line));
+    if (kind == "round" || kind == "claim" || kind == "release" || kind == "lend_pattern") {
+      return PlayLoan(line);
+    }
+    if (kind == "defaults") {
+      defaults_ = text;
+    } else if (kind == "use_words") {
+      printer_.UseWords();
+    } else if (kind == "new_peers") {
+      rounds_.DropPeers();
+    } else {
+      return PlayEntry(line);
+    }
+    return "ok\n";
+  }
+
+ private:
+  std::string PlayEntry(const Line& line) {
     for (int n = line.Number("times", 1); n > 0; --n) Append(line);
     const std::vector<Payload> results = replica_.CatchUp(log_.log());
     if (results.empty()) {
-      ADD_FAILURE() << "not applied: " << text;
+      ADD_FAILURE() << "not applied: " << line.kind() << " " << line.rest();
       return "";
     }
     const std::string_view result = results.back().view();
     NoteCursor(result);
-    return fmt::format("{}entry {}: result {:016x}, state {:016x}\n", ResultText(result),
+    return fmt::format("{}entry {}: result {:016x}, state {:016x}\n", ResultText(line, result),
                        log_.Last(), SipHash24({}, result), replica_.Digest());
   }
 
- private:
-  // "round home=GID commands" begins one, with a peer or this group as its home. The option `do`
-  // lists its next steps. The digest of the state covers the results of all their entries.
-  std::string PlayRound(const Line& line) {
+  std::string ResultText(const Line& line, std::string_view result) {
+    const std::string_view kind = line.kind();
+    if (kind == "set_limit" || kind == "measure") return printer_.Limit(result, LimitOf(line));
+    const bool is_binary = kind == "open_session" || kind == "raise_level" || kind == "expire_keys";
+    return printer_.uses_words() && is_binary ? "" : printer_.Entry(result);
+  }
+
+  // The digest of the state covers the results of all the line's entries.
+  std::string PlayLoan(const Line& line) {
     log_.now_ms += line.Number("after", int64_t{0});
-    if (line.Has("home")) BeginRound(line);
-    const wire::Run& run = round_->run;
-    const wire::LoanOp ask{
-        .kind = wire::LoanKind::kAsk, .id = run.id, .lender = LoanPeers::kLender};
-    for (std::string_view steps = line.Text("do"); !steps.empty();) {
-      const std::string_view step = Take(",", steps);
-      if (step == "borrow") round_->Borrow();
-      if (step == "run") round_->Run();
-      if (step == "commit") round_->Commit();
-      if (step == "ask") round_->Send(run.id.home, ask);
-      if (step == "finish") round_->Finish();
-    }
-    return fmt::format("{}entry {}: state {:016x}\n", std::exchange(round_text_, {}), log_.Last(),
-                       replica_.Digest());
+    const std::vector<wire::Op> ops = OpsOf(line);
+    const std::string text =
+        line.kind() == "round" ? rounds_.PlayRound(line, ops) : rounds_.PlayLoanOp(line);
+    return fmt::format("{}entry {}: state {:016x}\n", text, log_.Last(), replica_.Digest());
   }
 
-  void BeginRound(const Line& line) {
-    if (!peers_) peers_.emplace(ShardOptions(), replica_.state().stats().apply_level);
-    std::vector<wire::Op> ops;
-    for (std::string_view rest = line.rest(); !rest.empty();) {
-      ops.push_back(OpOf(line, Take("; ", rest)));
-    }
-    if (line.Has("peers_ahead"))
-      peers_->PutAhead(log_.now_ms, line.Number("peers_ahead", int64_t{0}));
-    const uint64_t home = line.Number("home", kTestGid);
-    const wire::LoanId id{home, peers_->LogTimeOf(home, log_.now_ms + 1000), 1, log_.Last()};
-    round_.emplace(id, ops, LoanPeers::Owner, [this](uint64_t gid, const wire::Op& op) {
-      std::string reply = gid == kTestGid ? LoanReply(op) : peers_->Reply(gid, op, log_.now_ms);
-      round_text_ += fmt::format("group {}, {}", gid, LoanText(op, reply));
-      return reply;
-    });
-    round_->run.claimant = {id.low, id.deadline_ms};
-    round_->run.no_room = line.Has("full");
-    if (line.Has("home_level")) round_->home_level = line.Number("home_level", uint32_t{0});
-    if (line.Has("steps")) round_->run.steps.assign(ops.size(), line.Number("steps", int64_t{0}));
-  }
-
-  std::string LoanReply(const wire::Op& op) {
-    if (wire::IsLoanOp(op, wire::kFetchCommand)) {
-      return Fetch(kTestGid, replica_.engine(), op.commands[0][1]).value();
-    }
+  std::string LogLoanOp(const wire::Op& op) {
     ++seq_;
     log_.Batch({session_, seq_, seq_, /*may_step=*/true, /*may_borrow=*/true}, {op});
     const Payload result = replica_.CatchUp(log_.log()).at(0);
-    return std::string(wire::DecodeBatchReply(result.view()).value().results.at(0).reply);
+    const wire::BatchReply reply = wire::DecodeBatchReply(result.view()).value();
+    if (!reply.results.empty()) return std::string(reply.results[0].reply);
+    ADD_FAILURE() << "the batch of entry " << log_.Last() << " was refused";
+    return wire::IsLoanOp(op, wire::kRunCommand)
+               ? wire::EncodeLoanMessage(wire::RunAnswer{.code = wire::LoanCode::kMalformed})
+               : wire::EncodeLoanMessage(wire::LoanAnswer{.code = wire::LoanCode::kMalformed});
   }
 
   // With continues=1, an op gets the newest cursor.
@@ -231,6 +149,7 @@ class LogPlayer {
     if (kind == "measure") AppendMeasurement(line);
     if (kind == "hash_check") log_.Add(EntryKind::kHashCheck);
     if (kind == "hash_range") log_.Add(EntryKind::kHashCheck, EncodeHashRange(kGoldenRange));
+    if (kind == "hash_report") log_.Add(EntryKind::kHashCheck, kReportOnly);
     if (kind == "hash_verdict") {
       log_.Add(EntryKind::kHashVerdict, EncodeStateHash({.index = log_.Last(), .digest = 1}));
     }
@@ -248,17 +167,23 @@ class LogPlayer {
   void AppendLimit(const Line& line) {
     log_.Add(EntryKind::kSetLimit,
              EncodeLimitChange({line.Number("db", uint8_t{0}), line.Number("max", uint64_t{0}),
-                                line.Has("evicts"), line.Has("confirmed")}));
+                                line.Has("evicts"), line.Has("confirmed"),
+                                line.Number("used", uint64_t{0}), PolicyOf(line)}));
+  }
+
+  exec::DatabaseLimit LimitOf(const Line& line) {
+    return exec::DatabaseRecordOf(replica_.engine(), line.Number("db", uint8_t{0})).value().limit;
   }
 
   void AppendMeasurement(const Line& line) {
     const auto database = line.Number("db", uint8_t{0});
-    const auto limit = exec::DatabaseRecordOf(replica_.engine(), database).value().limit;
+    const exec::DatabaseLimit limit = LimitOf(line);
     Measurement measurement{
         .database = database,
         .revision = line.Number("revision", limit.revision),
         .unmeasured_bytes = limit.unmeasured_bytes,
-        .used_bytes = EstimateDatabase(replica_.engine(), database).value().likely,
+        .used_bytes =
+            line.Number("used", EstimateDatabase(replica_.engine(), database).value().likely),
         .overdue = line.Has("overdue"),
         .eviction = {line.Number("keys", uint64_t{100}), line.Number("budget", uint64_t{100'000})}};
     if (line.Has("oversized")) measurement.eviction.oversized = line.Text("oversized");
@@ -311,20 +236,15 @@ class LogPlayer {
 
   // The session's next, unless the line says which. With op_memory the leader has stamped it.
   void AppendBatch(const Line& line, uint64_t session) {
-    std::vector<wire::Op> ops;
-    if (line.kind() == "transaction") {
-      ops.push_back(Transaction(line));
-    } else {
-      for (std::string_view rest = line.rest(); !rest.empty();) {
-        ops.push_back(OpOf(line, Take("; ", rest)));
-      }
-    }
+    const std::vector<wire::Op> ops =
+        line.kind() == "transaction" ? std::vector{Transaction(line)} : OpsOf(line);
     const uint64_t seq = line.Has("seq") ? line.Number("seq", seq_) : ++seq_;
     const uint64_t ack_below = line.Number("ack_below", seq);
-    const bool throttled = line.Has("throttled");
-    const bool may_borrow = line.Number("may_borrow", throttled);
+    const bool may_throttle = line.Number("may_throttle", line.Has("throttled"));
+    const bool may_borrow = line.Number("may_borrow", may_throttle);
     std::string batch = EncodedBatch(
-        {session, seq, ack_below, line.Number("may_step", may_borrow), may_borrow, throttled}, ops);
+        {session, seq, ack_below, line.Number("may_step", may_borrow), may_borrow, may_throttle},
+        ops);
     batch.resize(batch.size() - line.Number("cut", size_t{0}));
     if (!line.Has("op_memory")) return static_cast<void>(log_.Add(EntryKind::kBatch, batch));
     redis::SubscriberCounts counts;
@@ -336,9 +256,36 @@ class LogPlayer {
     log_.Add(EntryKind::kStampedBatch, EncodeBatchStamp(stamp) + batch);
   }
 
+  std::vector<wire::Op> OpsOf(const Line& line) {
+    std::vector<wire::Op> ops;
+    for (const std::string_view text : Split("; ", line.rest())) ops.push_back(OpOf(line, text));
+    return ops;
+  }
+
+  // "lua TEXT" is an EVAL whose text has spaces. With numbered=1, "k#3" stands for "k1 k2 k3".
+  wire::CommandArgs ArgumentsOf(const Line& line, std::string_view text) {
+    if (text.starts_with("lua ")) {
+      if (line.Has("key")) return {"EVAL", text.substr(4), "1", line.Text("key")};
+      return {"EVAL", text.substr(4), "0"};
+    }
+    wire::CommandArgs args;
+    for (std::string_view word : Split(" ", text)) {
+      if (!line.Has("numbered") || word.find('#') == word.npos) {
+        args.push_back(word);
+        continue;
+      }
+      const std::string_view prefix = Take("#", word);
+      for (int i = 1, count = std::stoi(std::string(word)); i <= count; ++i) {
+        args.push_back(texts_.emplace_back(fmt::format("{}{}", prefix, i)));
+      }
+    }
+    return args;
+  }
+
   wire::Op OpOf(const Line& line, std::string_view text) {
-    wire::Op op = CommandOp(text, line.Number("db", uint8_t{0}));
+    wire::Op op = ArgumentsOp(ArgumentsOf(line, text), line.Number("db", uint8_t{0}));
     if (line.Has("escaped")) Unescape(op.commands[0]);
+    for (const std::string_view arg : op.commands[0]) printer_.NoteKey(arg);
     const redis::Command* command = nullptr;
     if (redis::Resolve(op.commands[0], &command).ok()) commands_.insert(command->name);
     op.kind = line.Number("kind", op.kind);
@@ -354,13 +301,14 @@ class LogPlayer {
     op.user = UserOf(line);
     if (line.Has("not_after")) op.not_after_ms = log_.now_ms + line.Number("not_after", int64_t{0});
     if (line.Has("slot")) op.slots = {line.Number("slot", shard::Slot{0})};
+    if (line.Has("follows")) op.follows = {shard::SlotOf(line.Text("follows"))};
     return op;
   }
 
   // user=NAME,RULE,...
   std::string_view UserOf(const Line& line) {
     if (!line.Has("user")) return {};
-    std::string& user = unescaped_.emplace_back(line.Text("user"));
+    std::string& user = texts_.emplace_back(line.Text("user"));
     std::ranges::replace(user, ',', ' ');
     return user;
   }
@@ -368,23 +316,26 @@ class LogPlayer {
   // With escaped=1, arguments may have the escapes of C.
   void Unescape(wire::CommandArgs& args) {
     for (std::string_view& arg : args) {
-      EXPECT_TRUE(absl::CUnescape({arg.data(), arg.size()}, &unescaped_.emplace_back())) << arg;
-      arg = unescaped_.back();
+      EXPECT_TRUE(absl::CUnescape({arg.data(), arg.size()}, &texts_.emplace_back())) << arg;
+      arg = texts_.back();
     }
   }
 
   // watch=KEY:VERSION,...
   wire::Op Transaction(const Line& line) {
-    std::vector<std::string_view> commands;
-    for (std::string_view rest = line.rest(); !rest.empty();) commands.push_back(Take("; ", rest));
     std::vector<wire::Watch> watches;
-    std::string_view watched = line.Has("watch") ? line.Text("watch") : "";
+    std::string_view watched = line.Text("watch", "");
     while (!watched.empty()) {
       std::string_view version = Take(",", watched);
       const std::string_view key = Take(":", version);
       watches.push_back({.key = key, .rev = std::stoull(std::string(version))});
     }
-    wire::Op op = TransactionOp(commands, watches);
+    wire::Op op = TransactionOp(Split("; ", line.rest()), watches);
+    if (const auto database = line.Number("db", uint8_t{0}); database != 0) {
+      op.databases.assign(op.commands.size(), database);
+      op.slots = {shard::SlotOfDatabase(database)};
+    }
+    op.resume = line.Number("resume", false);
     op.resp_version = line.Number("resp", op.resp_version);
     op.user = UserOf(line);
     return op;
@@ -397,10 +348,11 @@ class LogPlayer {
   uint64_t seq_ = 0;      // its last
   std::string frozen_records_;
   std::string cursor_;
-  std::deque<std::string> unescaped_;
-  std::optional<LoanPeers> peers_;
-  std::optional<TestRound> round_;
-  std::string round_text_;
+  std::string defaults_;           // the newest line of that kind
+  std::deque<std::string> texts_;  // ops point into it
+  ResultPrinter printer_;
+  RoundPlayer rounds_{log_, replica_, printer_,
+                      [this](const wire::Op& op) { return LogLoanOp(op); }};
 };
 
 TEST(GoldenLogTest, ResultsAndStateStayTheSameWithinAnApplyLevel) {
@@ -422,4 +374,4 @@ TEST(GoldenLogTest, ResultsAndStateStayTheSameWithinAnApplyLevel) {
 }
 
 }  // namespace
-}  // namespace kdb::kv
+}  // namespace kdb::kv::golden
