@@ -1,5 +1,6 @@
 """Today's programs on whole clusters of earlier releases, and on their backups. Each was killed in the middle of its work: it has a
 finished rescue, a hold on expiry, and a transaction that its home has committed while the lender still waits for the return.
+From 0.9.0 on, that lender has locked a key instead of a slot.
 
 With --add NAME it keeps a cluster of this build instead.
 """
@@ -25,8 +26,8 @@ from e2e.releases.keep import pack
 from e2e.releases.sharing import check_sharing, write_sharing
 
 HERE = pathlib.Path(__file__).resolve().parent
-META, LENDER, LOST, HOME = 0, 1, 2, 3  # group ids
-COUNTERS = [key_in_slot(5, "counter"), key_in_slot(700, "counter")]  # of the lender and of the home
+META, LOW, LOST, HIGH = 0, 1, 2, 3  # group ids
+COUNTERS = [key_in_slot(5, "counter"), key_in_slot(700, "counter")]  # of the low and of the high group
 DUE = [key_in_slot(6, "due"), key_in_slot(701, "due")]  # only the hold keeps them
 TRANSACTION = [("MULTI",), *(("INCR", key) for key in COUNTERS), ("EXEC",)]
 HOLD_S = 7 * 86400  # the longest that there is
@@ -42,7 +43,7 @@ def contents(client):
 
 def read_counter(client):
     first, second = (int(client.run("GET", key)) for key in COUNTERS)
-    expect("the home's counter beside the lender's", second, first)
+    expect("the high group's counter beside the low group's", second, first)
     return first
 
 
@@ -63,25 +64,41 @@ def rescue_a_group(cluster):
     return survivor
 
 
+def run_alone(servers, others):
+    """Lets these servers handle what has reached their sockets, while the others are paused."""
+    for server in others:
+        server.signal(signal.SIGSTOP)
+    for server in servers:
+        server.signal(signal.SIGCONT)
+    time.sleep(0.07)
+
+
 def leave_a_loan(cluster):
-    """Kills the proxy between the run and the return. Returns whether the home has committed."""
-    [lender], [home], [proxy] = cluster.groups[LENDER], cluster.groups[HOME], cluster.proxies
-    wait_for("no loan", lambda: not lender.metric("kdb_loans_open") and not home.metric("kdb_loans_decisions"), 600, step=0.2)
+    """Kills the proxy between the run and the return. Returns whether the home has committed, and a key is still locked.
+
+    The proxy chooses which of the two groups is the home.
+    """
+    groups, [proxy] = cluster.groups[LOW] + cluster.groups[HIGH], cluster.proxies
+
+    def total(name):
+        return sum(server.metric(name) for server in groups)
+
+    wait_for("no loan", lambda: not total("kdb_loans_open") and not total("kdb_loans_decisions"), 600, step=0.2)
     if proxy.process is None:
         start([proxy])
     await_probe([proxy], "/readyz")
     with cluster.client() as client:
-        run_all(client, [("MULTI",), *(("INCRBY", key, 0) for key in COUNTERS), ("EXEC",)])  # opens the sessions of rounds
-        time.sleep(0.5)  # for the home to forget it
-        home.signal(signal.SIGSTOP)
+        for _ in groups:  # opens the sessions of rounds
+            run_all(client, [("MULTI",), *(("INCRBY", key, 0) for key in COUNTERS), ("EXEC",)])
+        time.sleep(0.5)  # for the home to forget those transactions
+        run_alone([proxy], groups)
         client.send(b"".join(command(*words) for words in TRANSACTION))
-        time.sleep(0.15)  # for the lend, and for the run to reach the home's socket
-        proxy.signal(signal.SIGSTOP)
-        home.signal(signal.SIGCONT)
-        time.sleep(0.1)
+        for _ in ("the lend", "the run"):
+            run_alone([proxy], groups)
+            run_alone(groups, [proxy])
         kill([proxy])
     for _ in range(10):  # the gauges follow within a few tenths of a second
-        if lender.metric("kdb_loans_open") and home.metric("kdb_loans_decisions"):
+        if total("kdb_loans_locked_keys") and total("kdb_loans_decisions"):
             return True
         time.sleep(0.04)
     return False
@@ -127,7 +144,7 @@ def add(test):
         with cluster.client() as client:
             expected["counter"] = read_counter(client)
         kill_in_a_loan(cluster)
-        directories = {"meta": cluster.meta[0].data, **{f"kv-{gid}": cluster.groups[gid][0].data for gid in (LENDER, HOME)}}
+        directories = {"meta": cluster.meta[0].data, **{f"kv-{gid}": cluster.groups[gid][0].data for gid in (LOW, HIGH)}}
     archive.parent.mkdir(exist_ok=True)
     pack(archive, {**directories, "survivor": survivor.data, "store": store}, expected)
     test.say(f"{archive}: {archive.stat().st_size} bytes")
@@ -140,7 +157,7 @@ def started(test, archive):
     with tarfile.open(archive) as kept:
         kept.extractall(cluster.dir)
     cluster.meta = [cluster.server("meta", "meta")]
-    cluster.groups = {gid: [cluster.server("kv", f"kv-{gid}")] for gid in (LENDER, HOME)}
+    cluster.groups = {gid: [cluster.server("kv", f"kv-{gid}")] for gid in (LOW, HIGH)}
     cluster.proxies = [cluster.server("proxy", "proxy")]
     try:
         for gid, [server] in {META: cluster.meta, **cluster.groups}.items():
@@ -186,7 +203,7 @@ def check_cluster(cluster, expected):
     survivor = cluster.server("kv", "survivor")
     survivor.start()
     await_fenced([survivor])
-    cluster.ctl("shard", "move", LENDER, "700-1023")
+    cluster.ctl("shard", "move", LOW, "700-1023")
     check_owners(cluster)
     with cluster.client() as client:
         check_contents(client, expected, expected["counter"] + 2)

@@ -11,7 +11,7 @@ import time
 
 from e2e.harness.cluster import Cluster, wait_for
 from e2e.releases.contents import JOURNAL_KEYS, filler, flushed, journal_block, unflushed
-from e2e.releases.sharing import write_sharing
+from e2e.releases.sharing import overflow_caches, shared_keys, take_job, write_sharing
 from e2e.releases.stored import connect, read_collections, read_stored, write, write_collections
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -70,9 +70,13 @@ def keep(build: pathlib.Path, archive: pathlib.Path) -> None:
             cluster.start()
             kept = {kind: leave_one(cluster, gid) for kind, gid in KINDS.items()}
             write_collections(cluster.port, "unflushed")
+            with connect(cluster.port) as client:
+                overflow_caches(client, "late")
+                take_job(client)
             write(cluster.port, [*filler(JOURNAL_KEYS), *unflushed(), journal_block()])
             wait_for("the look-up journal", lambda: any((cluster.dir / kept["kv"]).glob("lookups/*")), 10)
-            expected = {**describe(cluster), "sharing": sharing}
+            with connect(cluster.port) as client:
+                expected = {**describe(cluster), "sharing": {**sharing, "keys": shared_keys(client)}}
             cluster.demo.send_signal(signal.SIGSTOP)  # else it would start them again
             cluster.kill(kept.values())
             time.sleep(1)

@@ -9,7 +9,7 @@ from collections.abc import Callable
 from e2e.harness.ledger import key_in_slot
 from e2e.harness.two_groups import OK, QUEUED
 from e2e.releases.contents import FAR_MS
-from e2e.releases.sharing import CACHE, QUEUE
+from e2e.releases.sharing import CACHES, QUEUE
 
 # An error is given by its first word.
 Step = list[tuple[tuple[object, ...], object]]
@@ -18,7 +18,7 @@ Load = Callable[[int], Step]
 # In STEADY_DATABASES, a load's keys begin with one of these hash tags. LOW and HIGH are in different groups, and MOVED migrates.
 LOW, MOVED, HIGH = TAGS = [f"{{{key_in_slot(slot, 'load')}}}" for slot in (10, 500, 1000)]
 BRIEF = 3  # the database whose keys expire during the test
-STEADY_DATABASES = [number for number in range(16) if number not in (CACHE, BRIEF)]  # only commands change these
+STEADY_DATABASES = [number for number in range(16) if number not in (*CACHES, BRIEF)]  # only commands change these
 LIBRARY = "#!lua name=loads\nredis.register_function('count', function(keys) return redis.call('INCR', keys[1]) end)"
 SETUP = [("FUNCTION", "LOAD", LIBRARY), ("ACL", "SETUSER", "clerk", "on", ">clerk-secret", "~*clerk", "+@all")]
 
@@ -70,7 +70,8 @@ def users(n: int) -> Step:
 
 
 def limits(n: int) -> Step:
-    return [(("SELECT", CACHE), OK), (("SET", f"cached:{n}", "v" * 4000), OK),
+    cached = (("SET", f"cached:{n}", "v" * 4000, "PXAT", FAR_MS), OK)
+    return [*(command for database in CACHES for command in ((("SELECT", database), OK), cached)),
             (("SELECT", QUEUE), OK), (("SET", "refused", n), b"-OOM")]
 
 
