@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 
+#include "pkg/base/apply_levels.h"
 #include "pkg/base/settled_clock.h"
 #include "pkg/pubsub/limits.h"
 #include "pkg/testing/sim/backups.h"
@@ -80,6 +81,7 @@ class Simulation {
   bool DrainClients();
   bool UseAll();
   bool EndMoves();
+  bool AwaitsNewMember(const catalog::Move& move) const;
   bool ScaleWithoutFaults();
   bool MayStep() const;
   bool ReadFirst();
@@ -359,8 +361,33 @@ bool Simulation::UseAll() {
          Require(AllSucceed(&Client::ReadAll), "the last reads failed");
 }
 
+// Every move must end under load. If all that are left wait for a change of members which the load
+// may starve, clients pause for that change.
 bool Simulation::EndMoves() {
-  return world_.loop.RunUntil([this] { return scaler_.NoMoveIsLeft(); }, kMoveLimit);
+  const auto ended = [this] { return scaler_.NoMoveIsLeft(); };
+  const auto starved = [this] {
+    const auto& moves = world_.catalog.moves();
+    return !LogIsHeld() && !moves.empty() &&
+           std::ranges::all_of(moves, [this](const auto& move) { return AwaitsNewMember(move); });
+  };
+  if (!world_.loop.RunUntil([&] { return ended() || starved(); }, kMoveLimit)) return false;
+  if (ended()) return true;
+  world_.trace.Note("members", "clients pause, because moves wait for a new member");
+  PauseClients();
+  if (!Require(EndChanges(), "a change of the members did not end")) return false;
+  ResumeClients();
+  return world_.loop.RunUntil(ended, kMoveLimit);
+}
+
+// A source needs kMoveLevel, and a target the feature version of its source. A group keeps its
+// version until a member that lost its disk is replaced.
+bool Simulation::AwaitsNewMember(const catalog::Move& move) const {
+  const SimServer* source = cluster_.groups()[move.from()]->leader();
+  const SimServer* target = cluster_.groups()[move.to()]->leader();
+  if (source == nullptr || target == nullptr) return false;
+  const uint32_t level = source->kv()->replica().apply_level();
+  if (level < kMoveLevel) return !members_[move.from()]->idle();
+  return target->kv()->replica().apply_level() < level && !members_[move.to()]->idle();
 }
 
 // Nothing is broken any more, so clients must notice nothing of one more rebalance.
