@@ -228,15 +228,14 @@ fuzz: deps  ## every fuzz target for FUZZ_SECONDS (60) seconds each; KEEP=1 keep
 	@KEEP=$(KEEP) $(NO_ASLR) scripts/fuzz.sh build/fuzz $(FUZZ_SECONDS) $(JOBS) pkg/testing/fuzz/corpus
 
 ##@ Long runs
-SIM := build/release/bin/kdb-sim run --known pkg/testing/sim/seeds.txt --keep $(if $(FIRST),--first $(FIRST))
+SIM := build/release/bin/kdb-sim run --known pkg/testing/sim/seeds.txt --keep --failures build/sim-failures.txt $(if $(FIRST),--first $(FIRST))
 sim: build-deps  ## SEEDS (2000) fresh seeds of the simulation after all that ever failed, then 50 on RocksDB, 200 with a rescue, 200 with a lasting fault, and SEEDS of the operator; FIRST=n repeats a run
 	$(call build_preset,release,kdb-sim operator_simulation_test)
-	@$(SIM) --seeds $(SEEDS)
-	@$(SIM) --seeds 50 engine=rocks
-	@$(SIM) --seeds 200 rescue=1
-	@$(SIM) --seeds 200 gray=1
-	@cd operator/simulation && KDB_FIRST_SEED=$(or $(FIRST),$$(date +%s)) KDB_SEEDS=$(SEEDS) \
-	  ../../build/release/operator/simulation/operator_simulation_test --gtest_filter='*SeedsPass'
+	@failed=; \
+	for part in '$(SEEDS)' '50 engine=rocks' '200 rescue=1' '200 gray=1'; do $(SIM) --seeds $$part || failed="$$failed [--seeds $$part]"; done; \
+	(cd operator/simulation && KDB_FIRST_SEED=$(or $(FIRST),$$(date +%s)) KDB_SEEDS=$(SEEDS) \
+	  ../../build/release/operator/simulation/operator_simulation_test --gtest_filter='*SeedsPass') || failed="$$failed [operator]"; \
+	if [ -n "$$failed" ]; then echo "failed:$$failed"; exit 1; fi
 
 mutants: build-deps  ## known bugs, one at a time: the simulation must find each; build/mutants/report.md
 	$(call build_preset,mutants)

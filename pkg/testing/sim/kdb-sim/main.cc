@@ -5,7 +5,6 @@
 
 #include <CLI/CLI.hpp>
 #include <cstdio>
-#include <cstdlib>
 #include <thread>
 
 #include "pkg/base/random.h"
@@ -19,7 +18,7 @@ namespace {
 
 constexpr int kFailed = 1;
 constexpr int kError = 2;
-constexpr int kTraceLines = 50;
+constexpr size_t kTraceLines = 50;
 constexpr char kExitCodes[] = "Exit status: 0: all is well, 1: a run failed, else: an error.";
 
 int Fail(const absl::Status& status) {
@@ -29,6 +28,18 @@ int Fail(const absl::Status& status) {
 
 std::string Line(const std::vector<std::string>& words) {
   return fmt::format("{}", fmt::join(words, " "));
+}
+
+// A broken invariant ends the process, so each line is printed at once.
+Report RunWithTrace(const Scenario& scenario) {
+  std::setvbuf(stdout, nullptr, _IOLBF, BUFSIZ);
+  fmt::print("{}\n", scenario.ToText());
+  return sim::Run(scenario, true);
+}
+
+// The runner's limits end a scenario that hangs.
+void PrintEndOfTrace(const Scenario& scenario) {
+  fmt::print("{}", ProcessRunner(1, RunWithTrace).RunOne(scenario).LastLines(kTraceLines));
 }
 
 struct RunFlags {
@@ -50,6 +61,9 @@ CLI::App* AddRun(CLI::App& app, RunFlags* flags) {
   CLI::Option* known =
       run->add_option("--known", suite.list, "File of scenarios to run first, one a line");
   run->add_flag("--keep", suite.keep, "Add failures to that file")->needs(known);
+  run->add_option("--failures", suite.failures,
+                  "File that gets each failure at once, with its output; --known reads it")
+      ->default_val("sim-failures.txt");
   run->add_option("--jobs", flags->jobs, "How many at a time; one per core by default")
       ->check(CLI::PositiveNumber);
   run->add_option("--minimize", flags->minimize_seconds,
@@ -77,11 +91,7 @@ int Run(RunFlags flags, const std::string& program) {
   flags.suite.all_kinds = flags.settings.empty();
   flags.suite.minimize = std::chrono::seconds(flags.minimize_seconds);
   flags.suite.replay = program + " replay";
-  flags.suite.trace = [&flags](const Scenario& scenario) {
-    const std::string end =
-        fmt::format("{} {} | tail -n {}", flags.suite.replay, scenario.ToText(), kTraceLines);
-    if (std::system(end.c_str()) != 0) fmt::print(stderr, "kdb-sim: no trace\n");
-  };
+  flags.suite.trace = PrintEndOfTrace;
   ProcessRunner runner(flags.jobs, [](const Scenario& s) { return sim::Run(s, false); });
   return RunSuite(runner, flags.suite) ? 0 : kFailed;
 }
@@ -93,10 +103,7 @@ int Replay(const std::vector<std::string>& words) {
           ? Scenario::FromSeed(seed).With(Line({words.begin() + 1, words.end()}))
           : Scenario::Parse(Line(words));
   if (!scenario.ok()) return Fail(scenario.status());
-  // A broken invariant ends the process: what led to it has been printed then.
-  std::setvbuf(stdout, nullptr, _IOLBF, BUFSIZ);
-  fmt::print("{}\n", scenario->ToText());
-  Report report = sim::Run(*scenario, true);
+  Report report = RunWithTrace(*scenario);
   fmt::print("{} calls, {} unknown, {} timed out; trace {:016x}\n{}\n", report.calls,
              report.unknown, report.timeouts, report.trace_hash, fmt::join(report.problems, "\n"));
   return report.problems.empty() ? 0 : kFailed;

@@ -24,7 +24,7 @@
 namespace kdb::sim {
 namespace {
 
-constexpr size_t kMaxOutput = 8 << 10;
+constexpr size_t kOutputPerEnd = 8 << 10;
 constexpr size_t kShownProblems = 3;
 
 std::string ToJson(const Report& report) {
@@ -126,14 +126,22 @@ class SharedFile {
   void Write(std::string_view text) const {
     KDB_CHECK(write(fd_, text.data(), text.size()) == static_cast<ssize_t>(text.size()));
   }
-  std::string Read(size_t limit) const {
-    off_t size = lseek(fd_, 0, SEEK_END);
-    std::string text(std::min(limit, static_cast<size_t>(size)), '\0');
-    KDB_CHECK(pread(fd_, text.data(), text.size(), 0) == static_cast<ssize_t>(text.size()));
-    return text;
+  std::string ReadAll() const { return Read(0, Size()); }
+  // A sanitizer names the cause first, and a broken invariant last.
+  std::string ReadEnds(size_t bytes) const {
+    if (Size() <= 2 * bytes) return ReadAll();
+    return Read(0, bytes) + "\n[...]\n" + Read(Size() - bytes, bytes);
   }
 
  private:
+  size_t Size() const { return static_cast<size_t>(lseek(fd_, 0, SEEK_END)); }
+  std::string Read(size_t from, size_t bytes) const {
+    std::string text(bytes, '\0');
+    KDB_CHECK(pread(fd_, text.data(), bytes, static_cast<off_t>(from)) ==
+              static_cast<ssize_t>(bytes));
+    return text;
+  }
+
   int fd_;
 };
 
@@ -158,6 +166,15 @@ std::string Result::Summary() const {
 std::string Result::Kind() const {
   static const std::regex kWordWithDigit(R"(\S*\d\S*)");
   return std::regex_replace(Summary(), kWordWithDigit, "");
+}
+
+std::string Result::LastLines(size_t count) const {
+  std::string_view rest = output;
+  for (; count > 0 && !rest.empty(); --count) {
+    rest.remove_suffix(1);
+    rest = rest.substr(0, rest.rfind('\n') + 1);
+  }
+  return output.substr(rest.size());
 }
 
 struct ProcessRunner::Child {
@@ -201,14 +218,22 @@ Result ProcessRunner::Collect(const Child& child, int status) const {
   Result result{.scenario = child.scenario,
                 .report = {},
                 .end = DescribeEnd(status),
-                .output = child.output.Read(kMaxOutput)};
-  std::string report = child.report.Read(SIZE_MAX);
-  if (!report.empty()) {
+                .output = child.output.ReadEnds(kOutputPerEnd)};
+  const std::string report = child.report.ReadAll();
+  if (nlohmann::json::accept(report)) {  // a signal may have cut it short
     result.report = FromJson(report);
   } else if (result.end.empty()) {
     result.end = "no report";
   }
   return result;
+}
+
+Result ProcessRunner::RunOne(const Scenario& scenario) const {
+  std::optional<Scenario> next = scenario;
+  Result only;
+  Run([&next] { return std::exchange(next, std::nullopt); },
+      [&only](uint64_t, Result result) { only = std::move(result); });
+  return only;
 }
 
 void ProcessRunner::Run(const Next& next, const Done& done) const {

@@ -16,7 +16,7 @@ struct Result {
   Scenario scenario;
   Report report;       // empty when the process ended before it had one
   std::string end;     // how the process ended, when not as it should
-  std::string output;  // the beginning of what it printed
+  std::string output;  // what it printed; a long text lacks its middle
 
   bool failed() const { return !end.empty() || !report.problems.empty(); }
   // For people: the first problems, how the process ended and what it printed.
@@ -26,6 +26,8 @@ struct Result {
   // The summary without the words that have digits (keys, servers, times): equal for what is
   // probably one bug.
   std::string Kind() const;
+  // The last `count` lines of `output`.
+  std::string LastLines(size_t count) const;
 };
 
 // The process that calls Run has one thread and no other children.
@@ -50,6 +52,7 @@ class ProcessRunner {
   // Runs what `next` gives, until it gives nothing. `done` hears of each as it ends, with its
   // number in the order of `next`.
   void Run(const Next& next, const Done& done) const;
+  Result RunOne(const Scenario& scenario) const;
 
   int jobs() const { return jobs_; }
 

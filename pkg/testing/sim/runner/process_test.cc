@@ -1,5 +1,6 @@
 #include "pkg/testing/sim/runner/process.h"
 
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <unistd.h>
@@ -15,7 +16,7 @@ using ::testing::HasSubstr;
 using ::testing::MatchesRegex;
 
 // How a process ends, by seed.
-enum Way : uint64_t { kWell, kProblem, kBroken, kLoops, kSleeps, kLeaks, kLeaves };
+enum Way : uint64_t { kWell, kProblem, kBroken, kLoops, kSleeps, kLeaks, kLeaves, kTalks };
 
 Report Simulate(const Scenario& scenario) {
   switch (scenario.seed) {
@@ -34,7 +35,10 @@ Report Simulate(const Scenario& scenario) {
       std::atexit([] { _exit(23); });  // as the leak checker does
       break;
     case kLeaves:
-      std::exit(0);
+      std::exit(0);  // NOLINT(concurrency-mt-unsafe): no other thread runs
+    case kTalks:
+      for (int line = 0; line < 10'000; ++line) fmt::print(stderr, "line {}\n", line);
+      std::abort();
     default:
       break;
   }
@@ -76,6 +80,16 @@ TEST(ProcessRunnerTest, NamesHowEachEnds) {
   EXPECT_EQ(results[kLeaks].end, "exit status 23");
   EXPECT_EQ(results[kLeaks].Summary(), "exit status 23");
   EXPECT_EQ(results[kLeaves].end, "no report");
+}
+
+TEST(ProcessRunnerTest, KeepsBothEndsOfALongOutput) {
+  Scenario scenario;
+  scenario.seed = kTalks;
+  const Result result = ProcessRunner(1, Simulate).RunOne(scenario);
+  EXPECT_THAT(result.Summary(), MatchesRegex("signal 6 .*: line 0"));
+  EXPECT_EQ(result.LastLines(2), "line 9998\nline 9999\n");
+  EXPECT_EQ(result.LastLines(10'000), result.output);
+  EXPECT_LT(result.output.size(), 20'000u);
 }
 
 TEST(ProcessRunnerTest, EndsThoseThatHang) {

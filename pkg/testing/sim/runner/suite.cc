@@ -11,6 +11,7 @@
 #include <set>
 #include <utility>
 
+#include "absl/strings/str_replace.h"
 #include "pkg/base/damage.h"
 #include "pkg/testing/commands/command_drawer.h"
 #include "pkg/testing/sim/runner/minimize.h"
@@ -34,6 +35,10 @@ constexpr uint64_t kRunsWithNewerRows = 15;  // counts those with Scenario::newe
 // More are rarely more bugs.
 constexpr size_t kMaxMinimized = 3;
 
+bool AppendToFile(const std::string& path, const std::string& text) {
+  return (std::ofstream(path, std::ios::app) << text).flush().good();
+}
+
 class Suite {
  public:
   Suite(const ProcessRunner& runner, const SuiteOptions& options)
@@ -51,6 +56,7 @@ class Suite {
   std::vector<std::string_view> MissingRows() const;
   std::optional<Scenario> Next();
   void Count(uint64_t number, Result result);
+  void Record(const Result& failed) const;
   void PrintProgress();
   void PrintSummary() const;
   Result PrintFailure(const Result& failed) const;
@@ -109,6 +115,9 @@ bool Suite::Run() {
   for (const auto& [number, result] : failed_) {
     const Result small = shown++ < kMaxMinimized ? PrintFailure(result) : result;
     if (number >= options_.known.size()) Keep(small);
+  }
+  if (!failed_.empty() && !options_.failures.empty()) {
+    fmt::print("all failures are in {}\n", options_.failures);
   }
   PrintResult();
   return failed_.empty() && Weakness().empty();
@@ -213,11 +222,20 @@ void Suite::Count(uint64_t number, Result result) {
     faults_[static_cast<Fault>(i)] += report.faults[i];
   }
   if (result.failed()) {
+    Record(result);
     fmt::print("FAILED: {}\n{}\n", result.scenario.ToText(), result.Explain());
     failed_.emplace(number, std::move(result));
   }
   if (SteadyClock::now() - last_progress_ >= kProgressEvery) PrintProgress();
   std::fflush(stdout);
+}
+
+void Suite::Record(const Result& failed) const {
+  if (options_.failures.empty()) return;
+  const std::string lines =
+      fmt::format("\n# {}\n{}\n", absl::StrReplaceAll(failed.Explain(), {{"\n", "\n# "}}),
+                  failed.scenario.ToText());
+  if (!AppendToFile(options_.failures, lines)) fmt::print("cannot write {}\n", options_.failures);
 }
 
 void Suite::PrintProgress() {
@@ -270,7 +288,7 @@ void Suite::Keep(const Result& failed) const {
     fmt::print("it is among the known ones\n");
   } else if (!options_.keep) {
     fmt::print("for the file of known scenarios (--keep adds it):\n{}", lines);
-  } else if ((std::ofstream(options_.list, std::ios::app) << lines).flush().good()) {
+  } else if (AppendToFile(options_.list, lines)) {
     fmt::print("added to {}\n", options_.list);
   } else {
     fmt::print("cannot write {}: add to it\n{}", options_.list, lines);

@@ -32,6 +32,9 @@ struct SuiteOptions {
   // minimised, behind a comment of what they found. Else these lines are printed.
   std::string list{};
   bool keep = false;
+  // A file in the format of `list`. Each failure is appended as soon as it is seen, with its
+  // problems and output as comments, so that a suite that is killed loses none. Empty: no file.
+  std::string failures{};
 };
 
 // Prints to stdout how it goes on and, as the last line, the result in JSON:

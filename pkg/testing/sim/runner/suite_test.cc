@@ -163,6 +163,26 @@ TEST(SuiteTest, KeepsAllThatFailedAndTracesWhatItMinimised) {
   EXPECT_EQ(kept->size(), 5u);
 }
 
+TEST(SuiteTest, RecordsEachFailureBeforeTheNextRunStarts) {
+  testing::TemporaryDirectory dir;
+  const std::string path = dir / "failures.txt";
+  const auto simulate = [&path](const Scenario& scenario) {
+    if (scenario.seed == 1) {
+      std::fputs("first\nlast", stderr);
+      std::abort();
+    }
+    return Report{.problems = {Content(path).empty() ? "nothing recorded" : "recorded"}};
+  };
+  ::testing::internal::CaptureStdout();
+  EXPECT_FALSE(RunSuite(ProcessRunner(1, simulate), {.first = 1, .seeds = 2, .failures = path}));
+  ::testing::internal::GetCapturedStdout();
+  EXPECT_THAT(Content(path), HasSubstr("\n# first\n# last\n" + Scenario::FromSeed(1).ToText() +
+                                       "\n\n# recorded\n" + Scenario::FromSeed(2).ToText()));
+  const absl::StatusOr<std::vector<Scenario>> recorded = ReadScenarios(path);
+  ASSERT_TRUE(recorded.ok()) << recorded.status();
+  EXPECT_EQ(recorded->size(), 2u);
+}
+
 TEST(SuiteTest, ReadsScenariosFromAFile) {
   testing::TemporaryDirectory dir;
   const std::string path = dir / "seeds.txt";
