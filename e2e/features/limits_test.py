@@ -8,7 +8,7 @@ from e2e.harness.backups import EmptyServers, Tool, run_all
 from e2e.harness.cluster import Cluster, Failure, free_ports, wait_for
 from e2e.harness.limits import KIB, MIB, WAIT_S, Database, listed
 from e2e.harness.standalone import Standalone
-from e2e.harness.two_groups import OK, SLOTS_PER_DATABASE, CheckingClient, expect, two_groups
+from e2e.harness.two_groups import OK, SLOTS_PER_DATABASE, CheckingClient, config_get, expect, two_groups
 
 # Group 2 owns FAR. NEAR and FAR have no limit.
 FULL, CACHE, NEAR, FAR, TYPED, BLOBS, QUEUE, SIGNALS = range(1, 9)
@@ -111,7 +111,7 @@ def evicting(_, cluster):
         await_eviction(db, FITTING)
         expect("keys without an expiry", len(db.run("KEYS", "lasting:*")), 20)
         expect("new keys that expire soonest are kept", len(db.run("KEYS", "early:*")) > 0, True)
-        wait_for("evicted_keys", lambda: int(db.info("stats")["evicted_keys"]) + db.count() == 3 * FITTING + 40, WAIT_S)
+        wait_for("evicted_keys", lambda: int(db.info_with("stats", "evicted_keys")["evicted_keys"]) + db.count() == 3 * FITTING + 40, WAIT_S)
         for batch in range(2 * FITTING // 16):
             script = "for n = 1, 16 do redis.call('set', KEYS[1] .. n, ARGV[1]) end return 1"
             expect("a script in a full cache", db.run("EVAL", script, 1, f"script:{batch}:", b"v" * VALUE), b":1")
@@ -126,10 +126,10 @@ def evicting(_, cluster):
 def settings_shown(_, cluster):
     for number, size, policy in ((FULL, MIB, "noeviction"), (CACHE, MIB, "allkeys-random"), (NEAR, 0, "noeviction"), (0, 0, "noeviction")):
         with Database(cluster, number, proxy=1) as db:
-            memory = db.info("memory")
+            memory = db.info_with("memory", "maxmemory")
             expect(f"INFO in database {number}", (memory["maxmemory"], memory["maxmemory_policy"]), (str(size), policy))
-            db.check("CONFIG GET maxmemory", [b"maxmemory", b"%d" % size])
-            db.check("CONFIG GET maxmemory-policy", [b"maxmemory-policy", policy.encode()])
+            expect("CONFIG GET", config_get(db, "maxmemory"), [b"maxmemory", b"%d" % size])
+            expect("CONFIG GET", config_get(db, "maxmemory-policy"), [b"maxmemory-policy", policy.encode()])
 
 
 def signals(_, cluster):
@@ -245,24 +245,24 @@ def maxmemory(test):
     with Standalone(test, "cache", port, *cache, "allkeys-lru") as node, node.client() as client:
         fill(node)
         await_eviction(client, FITTING)
-        expect("the policy", client.run("CONFIG", "GET", "maxmemory-policy"), [b"maxmemory-policy", b"allkeys-random"])
+        expect("the policy", config_get(client, "maxmemory-policy"), [b"maxmemory-policy", b"allkeys-random"])
         tool = Tool(test, test.work / "cache-store", node.state()["meta"])
         tool.run("create")
         overflow(client)
     with EmptyServers(test, "from-cache", (1,)) as target:
         tool.finish(tool.start("restore", *target.flags), words="only a standalone")
         expect("the limit of database 0 in a cluster", 0 in limits_of(target.ctl), False)
-    with Standalone(test, "cache", port, *cache, "noeviction") as node:
+    with Standalone(test, "cache", port, *cache, "noeviction") as node, node.client() as client:
         fill(node)
-        expect("the limits", node.run(("CONFIG", "GET", "maxmemory"), ("DBSIZE",)), [[b"maxmemory", b"0"], b":%d" % (2 * FITTING)])
+        expect("the limits", [config_get(client, "maxmemory"), client.run("DBSIZE")], [[b"maxmemory", b"0"], b":%d" % (2 * FITTING)])
         Tool(test, test.work / "cache-store", node.state()["meta"]).run("create")
         tool.finish(tool.start("export", test.work / "dump.rdb"))
     state = node.state()
     del state["maxmemory"]
     (node.dir / "standalone.json").write_text(json.dumps(state))
-    with Standalone(test, "cache", port, *cache, "allkeys-lru") as node:
+    with Standalone(test, "cache", port, *cache, "allkeys-lru") as node, node.client() as client:
         expect("the advice", "--database-limit" in node.output(), True)
-        expect("an older directory's limit", node.run(("CONFIG", "GET", "maxmemory")), [[b"maxmemory", b"0"]])
+        expect("an older directory's limit", config_get(client, "maxmemory"), [b"maxmemory", b"0"])
     (test.work / "dumped").mkdir()
     (test.work / "dump.rdb").rename(test.work / "dumped/dump.rdb")
     node = Standalone(test, "dumped", port, *cache, "allkeys-lru")

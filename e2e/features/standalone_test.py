@@ -9,7 +9,7 @@ from e2e.harness import procfs, run
 from e2e.harness.backups import EmptyServers, Tool, expect_keys, fill, keys_of
 from e2e.harness.cluster import free_ports, wait_for
 from e2e.harness.standalone import Standalone as OnReservedPorts, files_of
-from e2e.harness.two_groups import OK, expect
+from e2e.harness.two_groups import OK, config_get, expect
 
 SECRET = "correct horse"
 
@@ -91,8 +91,8 @@ def disabled_commands(test, port):
         for commands in ([["FLUSHALL"]], [["CONFIG", "GET", "*"]], [script], [["MULTI"], ["DEL", "k"], ["EXEC"]], [["MULTI"], script, ["EXEC"]]):
             replies = str(node.run(*commands))
             expect(f"a denial in {replies}", "no permissions to run" in replies, True)
-    with Standalone(test, "two", port) as node:
-        expect("without the option", node.run(["DEL", "k"], ["CONFIG", "GET", "notify-keyspace-events"]),
+    with Standalone(test, "two", port) as node, node.client() as client:
+        expect("without the option", [client.run("DEL", "k"), config_get(client, "notify-keyspace-events")],
                [b":1", [b"notify-keyspace-events", b"xE"]])
 
 

@@ -18,7 +18,7 @@ from e2e.harness import Test, play_all, run
 from e2e.harness.cluster import Cluster, wait_for
 from e2e.harness.redis_client import Client
 from e2e.harness.redis_server import RedisServer, redis_8
-from e2e.harness.two_groups import expect, two_groups
+from e2e.harness.two_groups import config_get, expect, two_groups
 
 SECOND_GROUP = range(600, 1024)
 PRIMARY_TAGS = ("{b}", "{c}", "{a}")  # of keys on the three primaries of a Redis Cluster
@@ -107,7 +107,7 @@ class Stage:
         return list(info(self.ours, "keyspace"))
 
     def holds_expiry(self) -> bool:
-        return int(self.ours.run("CONFIG", "GET", "expiry-hold")[1]) > 0
+        return int(config_get(self.ours, "expiry-hold")[1]) > 0
 
     def compare(self, source: Server, code: int, *words: str, flags: Sequence[object] = ()) -> None:
         finish_tool(start_compare(self.test, source.port, self.ours.port, *flags), code, *words)

@@ -12,6 +12,7 @@ from typing import Any, Iterable, Optional
 from e2e.harness import Test, instrumented
 from e2e.harness.cluster import SHARED_DISK, SMALL_SEGMENTS, Failure, die_with_parent, fetch, free_ports, metric, wait_for
 from e2e.harness.redis_client import Client, ErrorReply
+from e2e.harness.two_groups import config_get, expect
 
 READS: dict[bytes, tuple[Any, ...]] = {
     b"+string": ("GET",), b"+list": ("LRANGE", 0, -1), b"+set": ("SMEMBERS",), b"+hash": ("HGETALL",),
@@ -203,7 +204,10 @@ def keys_of(client: Client, databases: Iterable[int] = range(16)) -> dict[tuple[
 def rest_of(client: Client) -> list[Any]:
     """Returns what fill() writes beside keys."""
     sha = hashlib.sha1(SCRIPT.encode()).hexdigest()
-    return run_all(client, [("EVALSHA", sha, 0), ("FCALL", "hello", 0), ("CONFIG", "GET", "notify-keyspace-events"), ("ACL", "GETUSER", "app")])
+    script, function, user = run_all(client, [("EVALSHA", sha, 0), ("FCALL", "hello", 0), ("ACL", "GETUSER", "app")])
+    events = config_get(client, "notify-keyspace-events")
+    expect(f"an error in {events!r}", isinstance(events, ErrorReply), False)
+    return [script, function, events, user]
 
 
 def expect_keys(what: str, found: dict[tuple[int, bytes], Any], wanted: dict[tuple[int, bytes], Any]) -> None:

@@ -4,8 +4,9 @@ import binascii
 import contextlib
 import shlex
 from collections.abc import Sequence
+from typing import Any
 
-from e2e.harness.cluster import Cluster, Failure, wait_for
+from e2e.harness.cluster import Cluster, Failure, NotYet, wait_for
 from e2e.harness.redis_client import Client, ErrorReply
 
 OK, QUEUED = b"+OK", b"+QUEUED"
@@ -20,6 +21,17 @@ def expect(what, found, wanted):
 def slot_of(key):
     """For a key of database 0 without a hash tag."""
     return binascii.crc_hqx(key.encode() if isinstance(key, str) else key, 0) % 16384 >> 4
+
+
+def config_get(client: Client, name: str) -> Any:
+    """Returns the reply. The proxy waits only half a second for the shard groups, and a busy machine may need longer."""
+    def answered() -> tuple[Any]:
+        reply = client.run("CONFIG", "GET", name)
+        if isinstance(reply, ErrorReply) and reply.endswith(b" in time"):
+            raise NotYet(reply.decode())
+        return (reply,)
+
+    return wait_for(f"CONFIG GET {name}", answered, 20)[0]
 
 
 class CheckingClient(Client):
@@ -44,6 +56,10 @@ class CheckingClient(Client):
 
     def info(self, section):
         return dict(line.split(":", 1) for line in self.run("INFO", section).decode().splitlines() if ":" in line)
+
+    def info_with(self, section: str, field: str) -> dict[str, str]:
+        """INFO omits the fields of shard groups that do not answer within half a second. Asks until it has this one."""
+        return dict(wait_for(f"{field} in INFO", lambda: field in (info := self.info(section)) and info, 20))
 
 
 def await_groups(cluster: Cluster) -> None:
