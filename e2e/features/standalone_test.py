@@ -35,11 +35,13 @@ def first_start(test, port):
 
         for name, pid in node.servers().items():
             os.kill(pid, signal.SIGKILL)
-            wait_for(f"the restart of {name}", lambda name=name: f"{name} ended with signal 9" in node.output(), 30)
+            wait_for(f"the end of {name}", lambda name=name: f"{name} ended with signal 9" in node.output(), 30)
+            wait_for(f"the restart of {name}", lambda name=name, pid=pid: node.servers().get(name, pid) != pid, 30)
             wait_for(f"health after the restart of {name}", node.healthy, 30)
         servers = node.servers()
         expect("the servers", sorted(servers), ["kdb-kv", "kdb-meta", "kdb-proxy"])
         os.kill(servers["kdb-kv"], signal.SIGSTOP)
+        wait_for("the stop of kdb-kv", lambda: procfs.halted(servers["kdb-kv"]), 30)
         expect("health while kdb-kv stands still", node.healthy(), False)
     wait_for("the end of the servers", lambda: not any(procfs.running(pid) for pid in servers.values()), 10)
     expect("health after the kill", node.healthy(), False)
