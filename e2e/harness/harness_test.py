@@ -19,7 +19,7 @@ from collections.abc import Callable
 
 from e2e.chaos import verdict
 from e2e.differential.churn import Churn
-from e2e.harness import Skip, instrumented, missing, play_all
+from e2e.harness import Skip, instrumented, missing, play_all, repeat
 from e2e.harness.bystanders import Bystanders, judge_leaderless
 from e2e.harness.cluster import PORTS, Cluster, Failure, NotYet, fetch, free_ports, http, metric, until_success, wait_for
 from e2e.harness.prober import Probe, Prober, _Lane
@@ -344,6 +344,22 @@ class LeaderlessTest(unittest.TestCase):
             with self.assertRaises(Failure):
                 judge_leaderless(gaps, limit)
             judge_leaderless(gaps, None)
+
+
+class RepeatTest(InTemporaryDirectory):
+    def test_a_failure_keeps_its_output_and_its_run_directory(self) -> None:
+        (self.dir / "CTestTestfile.cmake").write_text("""
+            add_test(process.good true)
+            add_test(process.bad sh -c "echo seed 7 && mkdir -p e2e/runs/bad && touch e2e/runs/bad/kv.log && false")
+            add_test(process.absent ./absent)
+            add_test(process.forbidden sh -c "exit 77")
+            set_tests_properties(process.forbidden PROPERTIES SKIP_RETURN_CODE 77)""")
+        verdicts = repeat.play_round(self.dir, self.dir / "round", [])
+        self.assertEqual(verdicts, {"good": "passed", "bad": "failed", "absent": "failed", "forbidden": "skipped"})
+        self.assertEqual((self.dir / "round/bad/output.txt").read_text(), "seed 7\n")
+        self.assertTrue((self.dir / "round/bad/run/kv.log").exists())
+        with self.assertRaisesRegex(SystemExit, "named no failed test"):
+            repeat.play_round(self.dir, self.dir / "none", ["-R", "no such test"])
 
 
 class MissingProgramTest(unittest.TestCase):
