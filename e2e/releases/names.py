@@ -19,10 +19,18 @@ PROGRAMS = ("kdb-kv", "kdb-meta", "kdb-proxy", "kdb-operator", "kdbctl", "kdb-ba
 DEFINITIONS = (("metric", "docs/metrics.md", r"^\| `(kdb_\w+)"),
                ("alert", "charts/eraftkdb-operator/files/alerts.yaml", r"- alert: (\w+)"),
                ("make", "Makefile", r"^([a-z0-9-]+):.*## "))
+# The same for names that only the product's sources list. The files are patterns, and leave out tests.
+JSON_KEY = r'(?<!IsMember\()\{"([a-z][a-z_0-9]*)",|\["([a-z][a-z_0-9]*)"\]'
+LITERALS = (("json kdbctl", ("pkg/ctl/**/*.cc", "cmd/kdbctl/*.cc"), JSON_KEY),
+            ("json kdb-backup", ("cmd/kdb-backup/*.cc",), JSON_KEY),
+            ("json log", ("pkg/obs/log.cc",), r'[{,]"(\w+)":'),
+            ("variable", ("pkg/**/*.cc", "pkg/**/*.h", "cmd/**/*.cc", "operator/**/*.cc"), r'"(?!KDB_MUTANT)((?:KDB|AWS)_[A-Z0-9_]*[A-Z0-9])"'),
+            ("variable of Redis's images", ("pkg/ctl/standalone/image_variables.cc",), r'setting [!=]= "([A-Z_]+)"'),
+            ("event", ("operator/controller/events.cc",), r'(?:(?:true|false),\s*(?:\w+ \? )?|" : )"(?!Normal)([A-Z]\w+)"'))
 
 
 def command_line(programs: pathlib.Path, words: list[str]) -> Iterator[str]:
-    """Yields the command, its flags and its subcommands, as --help lists them."""
+    """Yields the command, its flags, its variables and its subcommands, as --help lists them."""
     text = subprocess.run([programs / words[0], *words[1:], "--help"], stdin=subprocess.DEVNULL, capture_output=True, text=True,
                           check=False).stdout
     if words[1:] and not re.search(rf"(?i)usage:\s.*{re.escape(' '.join(words[1:]))}\b", text):
@@ -31,6 +39,7 @@ def command_line(programs: pathlib.Path, words: list[str]) -> Iterator[str]:
     yield command
     for spellings in re.findall(r"(?m)^ {1,6}((?:--?[a-z][\w-]*,? ?)+)", text):
         yield from (f"{command} {flag}" for flag in re.findall(r"[\w-]+", spellings))
+    yield from (f"variable {name}" for name in re.findall(r"\bKDB_[A-Z0-9_]*[A-Z0-9]\b", text))
     for word in set(re.findall(r"(?m)^  ([a-z][a-z-]*)(?:  |$)", text)) - set(words):
         yield from command_line(programs, [*words, word])
 
@@ -45,11 +54,30 @@ def fields(schema: dict[str, Any]) -> dict[str, Any]:
     return {name: fields(field) for name, field in schema.get("items", schema).get("properties", {}).items()}
 
 
+def literals(root: pathlib.Path, files: tuple[str, ...], pattern: str) -> Iterator[str]:
+    for path in (path for glob in files for path in root.glob(glob)):
+        text = path.read_text()
+        is_test = re.search(r"_(test|fuzz)\.|test_util|(^|/)(testing|simulation)/", str(path.relative_to(root)))
+        # Braces and brackets hold JSON keys only in the files that use the JSON library.
+        if not is_test and (pattern != JSON_KEY or "nlohmann" in text):
+            yield from (match[match.lastindex or 0] for match in re.finditer(pattern, text))
+
+
+def conditions(root: pathlib.Path) -> Iterator[str]:
+    """Yields the conditions and the reasons in the manual's tables, which scripts/manual.py compares with the operator's sources."""
+    page = (root / "docs/kubernetes-reference.md").read_text()
+    for kind, rows in re.findall(r"(?m)^\| (condition|reason) \|.*\n((?:\|.*\n)+)", page):
+        yield from (f"{kind} {name}" for cell in re.findall(r"(?m)^\| ([A-Z][^|]*) \|", rows) for name in cell.split(", "))
+
+
 def names(root: pathlib.Path, programs: pathlib.Path) -> Iterator[str]:
     for program in PROGRAMS:
         yield from command_line(programs, [program])
     for kind, source, pattern in DEFINITIONS:
         yield from (f"{kind} {name}" for name in re.findall(pattern, (root / source).read_text(), re.MULTILINE))
+    for kind, files, pattern in LITERALS:
+        yield from (f"{kind} {name}" for name in literals(root, files, pattern))
+    yield from conditions(root)
     for path in root.glob("proto/*.proto"):
         for service, body in re.findall(r"(?ms)^service (\w+) \{(.*?)^\}", path.read_text()):
             yield from (f"rpc {service}.{call}" for call in re.findall(r"(?m)^ +rpc (\w+)", body))
