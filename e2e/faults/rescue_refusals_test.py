@@ -7,8 +7,9 @@ import os
 import pathlib
 import shutil
 import subprocess
+from unittest import mock
 
-from e2e.harness import run
+from e2e.harness import preload, run
 from e2e.harness.backups import Tool
 from e2e.harness.cluster import wait_for
 from e2e.harness.deployment import Deployment, addresses, await_probe, kill, start
@@ -42,11 +43,12 @@ def bad_input(cluster, gid, target, survivor, store):
                         ("ids are never used again", [*bare, "--to", f"{gid}={addresses(cluster.groups[target])}"]),
                         ("does not answer", [*bare, "--to", f"9={silent.address}"]),
                         ("has room for", rescue_args(cluster, [gid], cluster.empty_group(1, disk_limit=1))),
-                        ("scratch", [*good, "--keep-free", "99"]),
                         ("another cluster", [*good, "--store", store]),
                         ("belong to cluster", [*good, "--cluster", "other"]),
                         ("--unknown", [*good, "--unknown"])):
         cluster.refused(words, *args, ACCEPT)
+    with mock.patch.dict(os.environ, preload.variables(cluster.test.build, "used_disk")):
+        cluster.refused("scratch", *good, "--keep-free", "99", ACCEPT)
     cluster.refused("name the lost groups", "rescue")
 
 

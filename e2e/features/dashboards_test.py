@@ -14,7 +14,7 @@ from unittest import mock
 
 import yaml  # type: ignore[import]  # Debian has no stubs for it
 
-from e2e.harness import run
+from e2e.harness import preload, run
 from e2e.harness.backups import Archive, Tool
 from e2e.harness.cluster import Failure, NotYet, die_with_parent, fetch, free_ports, http, wait_for
 from e2e.harness.deployment import Deployment, addresses, kill, start
@@ -171,7 +171,8 @@ def dead_leader(boards, cluster):
 def full_disk(boards, cluster):
     server = cluster.leader_first(1)[-1]
     kill([server])
-    with mock.patch.object(server, "flags", ["--meta", addresses(cluster.meta), "--disk-warn=1", "--disk-full=1", *cluster.LOG_FLAGS]):
+    flags = ["--meta", addresses(cluster.meta), "--disk-warn=1", "--disk-full=1", *cluster.LOG_FLAGS]
+    with mock.patch.multiple(server, flags=flags, wrapper=preload.wrapper(cluster.test.build, "used_disk")):
         start([server])
     boards.expect("Disks low on space", "Servers not ready", f"{server.admin}: disk full", "Firing alerts", "KdbDiskFull: critical")
     kill([server])

@@ -39,11 +39,13 @@ add_custom_command(TARGET kdb-kv-power_off POST_BUILD
 add_server_variant(shifted_clock kv kdb_disk)
 target_sources(kdb-kv-shifted_clock PRIVATE shifted_clock.cc)
 
-# This library is also preloaded into programs that have no sanitizer.
-add_library(slow_disk MODULE slow_disk.cc)
-target_compile_options(slow_disk PRIVATE -fno-sanitize=all -U_FORTIFY_SOURCE)
-target_link_options(slow_disk PRIVATE -fno-sanitize=all)
-target_link_libraries(slow_disk PRIVATE ${CMAKE_DL_LIBS})
+# These libraries are also preloaded into programs that have no sanitizer.
+foreach(library slow_disk used_disk)
+  add_library(${library} MODULE ${library}.cc)
+  target_compile_options(${library} PRIVATE -fno-sanitize=all -U_FORTIFY_SOURCE)
+  target_link_options(${library} PRIVATE -fno-sanitize=all)
+  target_link_libraries(${library} PRIVATE ${CMAKE_DL_LIBS})
+endforeach()
 
 python_test(e2e.faults harness_test)
 python_test(e2e.slow_disk slow_disk_test ${CMAKE_BINARY_DIR})

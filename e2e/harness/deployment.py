@@ -8,7 +8,7 @@ import subprocess
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, Optional
 
-from e2e.harness import Test, instrumented
+from e2e.harness import Test, instrumented, preload
 from e2e.harness.cluster import PORTS, SHARED_DISK, SMALL_SEGMENTS, Failure, die_with_parent, free_ports, http, metric, wait_for
 from e2e.harness.procfs import halted
 from e2e.harness.redis_client import Client
@@ -151,11 +151,13 @@ class Deployment:
             yield from range(first, first + PORTS)
 
     def server(self, kind: str, name: str, disk_limit: int = 100) -> Server:
-        """It is not started yet. A kv server counts its disk as full from `disk_limit` percent on."""
+        """It is not started yet. A kv server counts its disk as full from `disk_limit` percent on. Up to 50, it is always full."""
         flags = [] if kind == "meta" else ["--meta", addresses(self.meta)]
         flags += ["--disk-warn", str(disk_limit), "--disk-full", str(disk_limit), *SHARED_DISK, *self.LOG_FLAGS] if kind == "kv" else []
         flags += ["--tls-dir", str(self.certs / kind)] if self.certs else []
         self.servers.append(Server(self.programs / f"kdb-{kind}", self.dir / name, self._ports, flags))
+        if disk_limit < 100:
+            self.servers[-1].wrapper = preload.wrapper(self.test.build, "used_disk")
         return self.servers[-1]
 
     def use(self, programs: pathlib.Path) -> None:

@@ -3,10 +3,9 @@
 import ctypes
 import dataclasses
 import mmap
-import os
 import pathlib
 
-from e2e.harness.cluster import Failure
+from e2e.harness import preload
 
 LIBRARY = "e2e/harness/libslow_disk.so"  # below the build directory
 
@@ -34,14 +33,10 @@ class SlowDisk:
 
     def __init__(self, build: pathlib.Path, file: pathlib.Path) -> None:
         """Creates `file`, which must stay while the servers run."""
-        library = (build / LIBRARY).resolve()
-        if not library.exists():
-            raise Failure(f"{library} is not there: build the target slow_disk")
+        self.env = preload.variables(build, "slow_disk") | {"SLOW_DISK_FILE": str(file.resolve())}
         with open(file, "w+b") as shared:
             shared.truncate(ctypes.sizeof(_Shared))
             self._shared = _Shared.from_buffer(mmap.mmap(shared.fileno(), 0))
-        self.env = {"LD_PRELOAD": str(library), "SLOW_DISK_FILE": str(file.resolve()),
-                    "ASAN_OPTIONS": f"{os.environ.get('ASAN_OPTIONS', '')}:verify_asan_link_order=0"}
 
     def delay_reads(self, ms: float) -> None:
         self._shared.read_delay_us = round(ms * 1000)
