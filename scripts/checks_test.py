@@ -5,6 +5,7 @@ import contextlib
 import json
 import os
 import pathlib
+import shlex
 import shutil
 import subprocess
 import sys
@@ -20,7 +21,7 @@ ROOT = pathlib.Path(__file__).resolve().parent.parent
 
 class Repository(unittest.TestCase):
     def setUp(self):
-        self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())).resolve()
+        self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="a space "))).resolve()
         self.enterContext(contextlib.chdir(self.root))
         subprocess.run(["git", "init", "--quiet"], check=True, capture_output=True)
 
@@ -47,7 +48,8 @@ class TidyTest(Repository):
         for name, text in sources.items():
             self.write(f"pkg/p/{name}.cc", '#include "pkg/p/h.h"\n' + text)
             path = f"{self.root}/pkg/p/{name}.cc"
-            entries.append({"directory": str(self.root), "file": path, "command": f"c++ -I{self.root} -o p.dir/{name}.o -c {path}"})
+            command = shlex.join(["c++", f"-I{self.root}", "-o", f"p.dir/{name}.o", "-c", path])
+            entries.append({"directory": str(self.root), "file": path, "command": command})
         self.write("build/compile_commands.json", json.dumps(entries))
         done = subprocess.run([sys.executable, "-B", "scripts/tidy.py", "--fast", *options, "build", "pkg/"], text=True, check=False,
                               capture_output=True, env=os.environ | {"XDG_CACHE_HOME": str(self.root / "cache")})

@@ -11,7 +11,7 @@ import subprocess
 import tempfile
 
 CLANG_TIDY = "clang-tidy-14"
-FINDING = re.compile(r"(?:(/\S+?):\d+:\d+: )?(?:warning|error): ")
+FINDING = re.compile(r"(?:(/[^:]+):\d+:\d+: )?(?:warning|error): ")
 COMPILE_ERROR = "[clang-diagnostic-error]"
 
 
