@@ -10,7 +10,8 @@ export KDB_WERROR ?= $(if $(CI),ON,OFF)
 TEST_SEED ?= 1
 # The lanes of cmake/Tests.cmake, in which tests mostly wait, come on top of the cores.
 TEST_JOBS ?= $(shell echo $$((2 * $(JOBS) + 1)))
-CTEST := env KDB_TEST_SEED=$(TEST_SEED) ctest --output-on-failure --no-tests=error
+LIMITS := scripts/test_limits.sh
+CTEST := $(LIMITS) env KDB_TEST_SEED=$(TEST_SEED) ctest --output-on-failure --no-tests=error
 DEMO_DIR ?= build/demo
 DEMO_PORT ?= 12306
 DEMO_GROUPS ?= 1
@@ -97,6 +98,11 @@ client-test-deps: core-test-deps s3-test-deps
 
 test-deps: deps client-test-deps  ## everything: also pip, npm, Maven, Sidekiq, PHP, and with micromamba newer Redis, Valkey and SeaweedFS
 
+# The first prerequisite of each target with process tests, so that it refuses at once.
+.PHONY: test-limits
+test-limits:
+	@$(LIMITS)
+
 # Runs the tests that the options of ctest select, and then says why any were skipped.
 define run_tests
 	@$(CTEST) --test-dir build/release -j $(TEST_JOBS) $(1) && status=0 || status=$$?; \
@@ -104,24 +110,24 @@ define run_tests
 endef
 
 ##@ Test
-test: quick-test-deps  ## the quick suite: unit tests, a sample of the simulation, and a process test for each main promise
+test: test-limits quick-test-deps  ## the quick suite: unit tests, a sample of the simulation, and a process test for each main promise
 	$(call build_preset,release,quick_programs)
 	$(call run_tests,-L 'unit|quick')
 
-test-full: core-test-deps build  ## also the whole simulation, chaos, and all process tests that need only Python, Go and Redis
+test-full: test-limits core-test-deps build  ## also the whole simulation, chaos, and all process tests that need only Python, Go and Redis
 	$(call run_tests,-LE clients)
 
 QUARTER ?= $(shell echo $$((0x$$(git rev-parse HEAD | cut -c 1) % 4 + 1)))
 EVERY_FOURTH = $(QUARTER),,4
-test-quarter: core-test-deps build  ## a quarter of the tests that only test-full has; the commit chooses it, or QUARTER=1 to 4
+test-quarter: test-limits core-test-deps build  ## a quarter of the tests that only test-full has; the commit chooses it, or QUARTER=1 to 4
 	@echo "to run these tests again: make test-quarter QUARTER=$(QUARTER)"
 	$(call run_tests,-LE 'unit|quick|clients' -I $(EVERY_FOURTH))
 
-test-clients: client-test-deps  ## client libraries and frameworks in Python, Go, Java, Node, PHP and Ruby, and backups to S3
+test-clients: test-limits client-test-deps  ## client libraries and frameworks in Python, Go, Java, Node, PHP and Ruby, and backups to S3
 	$(call build_preset,release,binaries)
 	$(call run_tests,-L clients)
 
-test-all: client-test-deps build  ## test-full and test-clients
+test-all: test-limits client-test-deps build  ## test-full and test-clients
 	$(call run_tests)
 
 .PHONY: unit
@@ -206,14 +212,14 @@ NO_ASLR = $(shell setarch -R true 2>/dev/null && echo setarch -R)
 # The defaults, 256 MiB of freed memory and 30 frames for each allocation, make the simulation take 50 % longer.
 sanitize sanitize-changed: export ASAN_OPTIONS ?= quarantine_size_mb=32:malloc_context_size=6
 LSAN := print_suppressions=0 suppressions=$(CURDIR)/cmake/lsan.supp
-sanitize: test-deps  ## all tests under ASan and UBSan; QUARTER=1 to 4: a quarter of them
+sanitize: test-limits test-deps  ## all tests under ASan and UBSan; QUARTER=1 to 4: a quarter of them
 	$(call build_preset,asan)
 	@LSAN_OPTIONS='$(LSAN)' $(NO_ASLR) $(CTEST) --test-dir build/asan -j $(JOBS) $(if $(filter file,$(origin QUARTER)),,-I $(EVERY_FOURTH))
 
 # There TSan ignores what libraries do that are not instrumented, else it reports what gRPC and RocksDB do among
 # themselves. It then misses what the standard library's compiled part does with our strings: all other tests run without.
 LIBRARY_TESTS := ^(ctl|member|meta|operator_tasks|proxy|rocks|rpc|server|testing_rocks)\.
-tsan: deps quick-test-deps  ## unit and simulation tests, and the process tests of blocking, limits and order, under TSan
+tsan: test-limits deps quick-test-deps  ## unit and simulation tests, and the process tests of blocking, limits and order, under TSan
 	$(call build_preset,tsan)
 	@$(NO_ASLR) $(CTEST) --test-dir build/tsan -j $(JOBS) -L 'unit|sim' -E '$(LIBRARY_TESTS)'
 	@TSAN_OPTIONS='ignore_noninstrumented_modules=1 suppressions=$(CURDIR)/cmake/tsan.supp' \
@@ -248,8 +254,8 @@ bench: deps  ## beside Redis, etcd and Kvrocks: a table, build/bench/summary.{md
 	$(call build_preset,release,binaries bench_clients kdb-sim)
 	@python3 -B -m e2e.bench.bench --build build/release --dir build/bench $(BENCH)
 
-faults: deps s3-test-deps build  ## the full fault run on real processes (ROUNDS=100)
-	@e2e/faults/run build/release $${ROUNDS:-100}
+faults: test-limits deps s3-test-deps build  ## the full fault run on real processes (ROUNDS=100)
+	@$(LIMITS) e2e/faults/run build/release $${ROUNDS:-100}
 
 chaos: deps build  ## MINUTES (3) of faults of every kind under load, judged by Porcupine: build/chaos/report.{md,json}; SEED=n
 	@cd e2e/chaos && CGO_ENABLED=0 go build -mod=readonly -o $(CURDIR)/build/kdb-chaos .
