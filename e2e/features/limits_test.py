@@ -278,7 +278,7 @@ def older_servers(test):
 
 def main(test):
     scenes = (bad_input, refusing, other_ways_in, evicting, settings_shown, signals, large_values, huge_list, moved, restored, flushed)
-    with two_groups(test, [FAR * SLOTS_PER_DATABASE], kv_flags=["--flush-log=4MiB"]) as cluster:
+    with two_groups(test, [FAR * SLOTS_PER_DATABASE], kv_flags=["--flush-log=4MiB"], patient=True) as cluster:
         play_all(test, [functools.partial(scene, test, cluster) for scene in scenes])
     standalone(test)
     maxmemory(test)
