@@ -8,7 +8,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kdb-operator
     app.kubernetes.io/instance: "kdb-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/part-of: eraftkdb
 automountServiceAccountToken: false
 ---
@@ -19,7 +19,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kdb-operator
     app.kubernetes.io/instance: "kdb-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/part-of: eraftkdb
 rules:
   - apiGroups: [storage.k8s.io]
@@ -89,7 +89,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kdb-operator
     app.kubernetes.io/instance: "kdb-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/part-of: eraftkdb
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
@@ -104,7 +104,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kdb-operator
     app.kubernetes.io/instance: "kdb-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/part-of: eraftkdb
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
@@ -120,7 +120,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kdb-operator
     app.kubernetes.io/instance: "kdb-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/part-of: eraftkdb
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -140,7 +140,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kdb-operator
     app.kubernetes.io/instance: "kdb-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/part-of: eraftkdb
 rules:
   - apiGroups: [coordination.k8s.io]
@@ -155,7 +155,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kdb-operator
     app.kubernetes.io/instance: "kdb-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/part-of: eraftkdb
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -174,7 +174,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kdb-operator
     app.kubernetes.io/instance: "kdb-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/part-of: eraftkdb
 spec:
   replicas: 1
@@ -196,7 +196,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: operator
-          image: "eraftkdb/eraftkdb:0.9.0"
+          image: "eraftkdb/eraftkdb:0.10.0"
           imagePullPolicy: IfNotPresent
           command: [kdb-operator]
           args:

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Release 0.8.0 would refuse each of these settings in its file.
+// The operator passes each of these settings in a form that also starts release 0.8.0.
 const newerSettings = "--set=proxy.service.type=NodePort,config.kv.block-cache=32MB,config.meta.finalize-after=2h," +
 	"config.proxy.disable-commands=FLUSHALL"
 
@@ -53,10 +53,12 @@ func undoUpgrade(e *env) {
 	e.awaitRelease(e.image, version)
 	e.awaitStatus("upgrade.waitsFor", "Manual")
 	e.awaitStatus("upgrade.rollbackPossible", "true")
+	e.awaitStatus("upgrade.rollbackTo", old.version)
 
 	e.rollBack()
 	e.awaitRelease(old.image(), old.version)
-	e.awaitStatus("upgrade", "")
+	e.awaitStatus("upgrade.finalized", "true")
+	e.awaitStatus("featureVersion", "14")
 	t.awaitWrites(t.Now())
 
 	e.upgradeChart(newerSettings)
@@ -79,7 +81,7 @@ func (e *env) rollBackTooLate() {
 	pods := e.podUIDs(ofMy)
 	e.rollBack()
 	e.awaitStalled("ImageTooOld")
-	e.awaitStatus("featureVersion", "14")
+	e.awaitStatus("featureVersion", "15")
 	e.awaitStatus("workingImage", e.image)
 	e.awaitStatus("upgrade.rollbackPossible", "false")
 	e.sleep(aftermath)

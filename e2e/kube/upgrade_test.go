@@ -23,7 +23,7 @@ type release struct{ version, commit, variant string }
 
 var (
 	oldRelease      = release{"0.1.0", "57686c5", ""}
-	previousRelease = release{"0.8.0", "7e96acb7", ""}
+	previousRelease = release{"0.9.0", "781d281f", ""}
 	// This image takes the programs of `make previous-release`, so it lacks that release's operator.
 	previousServers = release{previousRelease.version, previousRelease.commit, "-servers"}
 )
@@ -88,7 +88,9 @@ func upgradePreviousOperator(e *env) {
 	old := e.podUIDs(serversAndProxies)
 
 	e.useOperator(e.root)
-	e.awaitField("kdb/my", ".status.declaredTLS") // the previous one does not write this
+	// The field returns once the new operator has made a pass.
+	e.kubectl("patch", "kdb/my", "--subresource=status", "--type=merge", `--patch={"status": {"version": null}}`)
+	e.awaitField("kdb/my", ".status.version")
 	e.until(recovery, "the new operator has finished", func() string { return e.kdb("my").Unfinished() })
 	e.expectSamePods(old)
 	e.awaitWhole(allPods + 1)

@@ -15,12 +15,13 @@ from e2e.harness.cluster import Failure, die_with_parent, free_ports, wait_for
 from e2e.harness.deployment import Deployment, addresses, await_probe, await_replicas, kill, start, stop, wipe
 from e2e.harness.standalone import Standalone, files_of
 from e2e.harness.two_groups import expect
+from e2e.releases.cluster_test import HERE, check_cluster, started
 from e2e.releases.contents import flushed, unflushed
 from e2e.releases.loads import SETUP, STEADY_DATABASES
 from e2e.releases.sharing import check_sharing, limits, write_sharing
 from e2e.releases.stored import write, write_collections
 from e2e.releases.traffic import Traffic
-from e2e.releases.upgrades import BEFORE, FINALIZE, Upgrade, kv_servers
+from e2e.releases.upgrades import BEFORE, FINALIZE, FINALIZED, NEVER_FINALIZED, RELEASES, Upgrade, kv_servers
 
 PROGRAMS = ("kdb-kv", "kdb-meta", "kdb-proxy", "kdbctl", "kdb-backup")
 TOO_OLD = r"apply level \d+.* only.*"  # from a server of the previous release
@@ -301,7 +302,7 @@ class Rehearsal:
 
     def refuse_old_newcomers(self):
         self.tool(self.new).run("create")
-        self.tool(self.old).refused("apply level", "verify", "--deep")
+        self.tool(self.old).refused(f"feature version {FINALIZED}", "verify", "--deep")
         with EmptyServers(self.old, "too-old", (1,)) as empty:
             self.tool(self.new).refused("this backup needs servers of release", "restore", *empty.flags)
             for args in (("shard", "join", 4, empty.groups[0]), ("member", "add", 1, empty.groups[0]), ("member", "add", 0, empty.meta)):
@@ -376,7 +377,36 @@ def standalone(new, old):
             Upgrade.of_standalone(new, node).await_finalized()
 
 
-SCENES = {"cluster": cluster, "standalone": standalone}
+def never_finalized(new, old):
+    """The previous release runs a cluster of the release before it, and has not finalized that upgrade."""
+    with started(old, HERE / f"clusters/{RELEASES[NEVER_FINALIZED]}.tar.xz") as servers:
+        upgrade = Upgrade.of_cluster(new, servers)
+
+        def roll(release):
+            for server in (*kv_servers(servers), *servers.meta, *servers.proxies):
+                restart(server, release)
+            servers.test, servers.programs = release, release.build / "bin"
+
+        wait_for("the countdown of the previous release", lambda: upgrade.status()["left_seconds"], 90, step=0.5)
+        upgrade.ctl(*FINALIZE, code=1)
+        roll(new)
+        upgrade.await_waiting("delay", NEVER_FINALIZED)
+        with servers.client() as client:
+            run_all(client, [("SELECT", 4), ("SET", "written-in-between", 1)])
+        roll(old)
+        expect("the feature versions after the rollback", upgrade.versions(), {NEVER_FINALIZED})
+        with servers.client() as client:
+            expect("the key of the new release", run_all(client, [("SELECT", 4), ("GETDEL", "written-in-between")])[1], b"1")
+        roll(new)
+        upgrade.await_waiting("delay", NEVER_FINALIZED)
+        Upgrade.of_cluster(old, servers).ctl(*FINALIZE)  # the older kdbctl has agreed only to its own release
+        upgrade.await_waiting("delay", BEFORE)
+        upgrade.finalize()
+        check_cluster(servers, json.loads((servers.dir / "expected.json").read_text()))
+    new.say("a cluster that was never finalized has stayed at its version until each finalization")
+
+
+SCENES = {"cluster": cluster, "standalone": standalone, "never-finalized": never_finalized}
 
 
 def arguments(parser):

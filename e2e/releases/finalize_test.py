@@ -10,7 +10,7 @@ from e2e.harness.standalone import Standalone
 from e2e.harness.two_groups import OK, expect
 from e2e.releases.cluster_test import HERE, check_cluster, started
 from e2e.releases.releases_test import Servers, check_data, check_members, check_writes
-from e2e.releases.upgrades import BEFORE, FINALIZE, FINALIZED, Upgrade
+from e2e.releases.upgrades import BEFORE, FINALIZE, FINALIZED, NEVER_FINALIZED, RELEASES, Upgrade
 
 
 def restart_meta(cluster, finalize_after):
@@ -20,12 +20,12 @@ def restart_meta(cluster, finalize_after):
     await_probe(cluster.meta, "/readyz")
 
 
-def previous_release(test):
+def kept_cluster(test, version):
     """The cluster has an abandoned group, whose members never answer."""
-    with started(test, HERE / "clusters/0.8.0.tar.xz") as cluster:
+    with started(test, HERE / f"clusters/{RELEASES[version]}.tar.xz") as cluster:
         upgrade = Upgrade.of_cluster(test, cluster)
         restart_meta(cluster, "never")
-        upgrade.await_waiting("manual")
+        upgrade.await_waiting("manual", version)
         stop(cluster.groups[1])
         restart_meta(cluster, "1s")
         upgrade.await_status(finalized=False, waits_for="server_down")
@@ -33,6 +33,14 @@ def previous_release(test):
         start(cluster.groups[1])
         upgrade.await_finalized()
         check_cluster(cluster, json.loads((cluster.dir / "expected.json").read_text()))
+
+
+def previous_release(test):
+    kept_cluster(test, BEFORE)
+
+
+def never_finalized(test):
+    kept_cluster(test, NEVER_FINALIZED)
 
 
 def first_release(test):
@@ -44,7 +52,7 @@ def first_release(test):
         check_members(servers, expected)
         upgrade = Upgrade(test, servers.addresses["meta"], [servers.admins["meta"]], [servers.admins["kv"]])
         expect("the refusal asks for --yes", "--yes" in upgrade.ctl("upgrade", "finalize", code=1), True)
-        left = upgrade.await_waiting("delay")["left_seconds"]
+        left = upgrade.await_waiting("delay", NEVER_FINALIZED)["left_seconds"]
         expect(f"{left} s are most of an hour", 3000 < left <= 3600, True)
         expect(text := upgrade.ctl("upgrade", "status"), "a rollback to 0.8.0 is possible" in text, True)
         upgrade.finalize()
@@ -92,7 +100,8 @@ def new_standalone(test):
 
 
 def finalize(test):
-    play_all(test, [lambda scene=scene: scene(test) for scene in (previous_release, first_release, new_cluster, old_learner, new_standalone)])
+    scenes = (previous_release, never_finalized, first_release, new_cluster, old_learner, new_standalone)
+    play_all(test, [lambda scene=scene: scene(test) for scene in scenes])
 
 
 if __name__ == "__main__":

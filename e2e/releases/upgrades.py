@@ -13,7 +13,9 @@ from e2e.harness.deployment import Deployment, Server, addresses
 from e2e.harness.standalone import Standalone
 from e2e.harness.two_groups import expect
 
-BEFORE, FINALIZED = 13, 14  # the feature versions of shard groups, as in pkg/shard/feature_versions.h
+# The feature versions of shard groups, as in pkg/shard/feature_versions.h. Every cluster reaches the first one by itself.
+NEVER_FINALIZED, BEFORE, FINALIZED = 13, 14, 15
+RELEASES = {NEVER_FINALIZED: "0.8.0", BEFORE: "0.9.0"}
 FINALIZE = ("upgrade", "finalize", "--yes")
 
 
@@ -60,18 +62,19 @@ class Upgrade:
     def _await_metrics(self, version: int) -> None:
         wait_for(f"feature version {version} at all members", lambda: self.versions() == {version}, 60, step=0.2)
         wait_for("the metric of meta", lambda: {metric(admin, "kdb_meta_upgrade_rollback_possible") for admin in self.meta_admins} ==
-                 {version == BEFORE}, 60, step=0.2)
+                 {version != FINALIZED}, 60, step=0.2)
 
-    def await_waiting(self, reason: str) -> dict[str, Any]:
-        """All servers must run. Returns the status."""
-        status = self.await_status(finalized=False, rollback_possible=True, feature_version=BEFORE, waits_for=reason)
-        self._await_metrics(BEFORE)
+    def await_waiting(self, reason: str, version: int = BEFORE) -> dict[str, Any]:
+        """All servers must run, and the cluster must stay at `version`. Returns the status."""
+        status = self.await_status(finalized=False, rollback_possible=True, rollback_to=RELEASES[version], feature_version=version,
+                                   waits_for=reason)
+        self._await_metrics(version)
         family = f'kdb_meta_upgrade_waiting{{reason="{reason}"}}'
         wait_for(family, lambda: sum(metric(admin, family) for admin in self.meta_admins) == 1, 60, step=0.2)
         return status
 
     def await_finalized(self) -> None:
-        self.await_status(finalized=True, rollback_possible=False, feature_version=FINALIZED, waits_for="")
+        self.await_status(finalized=True, rollback_possible=False, rollback_to="", feature_version=FINALIZED, waits_for="")
         self._await_metrics(FINALIZED)
 
     def finalize(self) -> None:

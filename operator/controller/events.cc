@@ -141,6 +141,10 @@ std::optional<Event> AbandonedImportEvent(const api::Cluster& cluster) {
 std::optional<Event> UpgradeEvent(const api::Cluster& cluster, const kube::Json& status) {
   const bool was_open = !kube::At<bool>(cluster.status, "/upgrade/finalized", true);
   if (!was_open || !kube::At<bool>(status, "/upgrade/finalized", false)) return std::nullopt;
+  // A rollback also ends an upgrade, and leaves the feature version as it was.
+  if (kube::At<uint32_t>(status, "/featureVersion", 0) ==
+      kube::At<uint32_t>(cluster.status, "/featureVersion", 0))
+    return std::nullopt;
   return Event{false, "UpgradeFinalized", TextAt(status, "/upgrade/message")};
 }
 

@@ -141,7 +141,7 @@ TEST_F(ImportStepsTest, AnEarlierStepHidesNoCutover) {
 }
 
 TEST_F(ImportStepsTest, AbandonReplacesTheJobAndRunsOnce) {
-  servers_.meta_level = shard::kFinalized.meta;
+  servers_.meta_level = shard::kRelease09.meta;
   RunUntilPrepared();
   Change(R"({"import": {"step": "Abandon", "passwordSecretName": "gone"}})");
   EXPECT_EQ(Phase(), "Abandoning");
@@ -161,7 +161,7 @@ TEST_F(ImportStepsTest, AbandonReplacesTheJobAndRunsOnce) {
 }
 
 TEST_F(ImportStepsTest, AbandonWaitsDuringACutoverAndDoesNothingAfterIt) {
-  servers_.meta_level = shard::kFinalized.meta;
+  servers_.meta_level = shard::kRelease09.meta;
   RunUntilPrepared();
   SetStep("Switch");
   SetStep("Abandon");
@@ -173,7 +173,7 @@ TEST_F(ImportStepsTest, AbandonWaitsDuringACutoverAndDoesNothingAfterIt) {
 }
 
 TEST_F(ImportStepsTest, RemovingAnUnfinishedImportSaysHowToAbandonIt) {
-  servers_.meta_level = shard::kFinalized.meta;
+  servers_.meta_level = shard::kRelease09.meta;
   Start();
   Change(R"({"import": {"from": "old", "databases": "0=2"}})");
   Change(R"({"import": {"from": ""}})");

@@ -281,7 +281,7 @@ TEST_F(ImportTest, ACutoverCanEndAlthoughThePodCannotBeReadAnyMore) {
 }
 
 TEST_F(ImportTest, DatabasesMayBeTextOrANumber) {
-  servers_.meta_level = shard::kFinalized.meta;
+  servers_.meta_level = shard::kRelease09.meta;
   Start(R"({"import": {"from": "old", "databases": "0=2,3", "skip": true}})");
   EXPECT_THAT(Arguments(kube::kJob, kJob), Contains("--db=0=2,3"));
   EXPECT_THAT(Arguments(kube::kJob, kJob), Contains("--skip"));
@@ -303,14 +303,14 @@ TEST_F(ImportTest, DatabasesAndSkipNeedANewImageButNoFinalization) {
   EXPECT_THAT(StatusText("/import/message"), HasSubstr("databases needs release 0.9.0"));
   EXPECT_THAT(Events(), ElementsAre("Warning UpgradeNeeded"));
   EXPECT_FALSE(Has(kube::kJob, kJob));
-  ServerIn("my-meta-0").set_known_apply_level(shard::kFinalized.meta);
+  ServerIn("my-meta-0").set_known_apply_level(shard::kRelease09.meta);
   Rounds(2);
   EXPECT_TRUE(Has(kube::kJob, kJob));
   EXPECT_EQ(StatusText("/import/reason"), "");
 }
 
 TEST_F(ImportTest, OtherDatabasesOfTheSameSourceAreAnotherImport) {
-  servers_.meta_level = shard::kFinalized.meta;
+  servers_.meta_level = shard::kRelease09.meta;
   RunImport();
   Report("clients-may-move");
   Change(R"({"import": {"step": "Done"}})");

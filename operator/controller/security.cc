@@ -83,8 +83,8 @@ Gaps FindGaps(const tasks::Scope& scope, const tasks::Pass& pass) {
   FindClientGaps(scope, wanted, &gaps);
   FindOpenUsers(scope, wanted, &gaps);
   if (!kube::TextAt(scope.cluster.proxy_config, "/disable-commands").empty() &&
-      tasks::IsTaggedBefore(scope.cluster.image, "0.9.0") &&
-      !shard::IsFinalized(scope.versions.meta)) {
+      tasks::IsTaggedBefore(scope.cluster.image, shard::kRelease09.release) &&
+      scope.versions.meta < shard::kRelease09.meta) {
     gaps.push_back(
         {"UpgradeNeeded",
          "proxies before release 0.9.0 ignore disable-commands: set a newer spec.image"});

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstdlib>
 #include <string>
+#include <string_view>
 
 #include "operator/controller/time_text.h"
 #include "operator/resources/names.h"
@@ -34,12 +35,34 @@ const char* NameOfWait(metapb::UpgradeStatus::State state) {
   }
 }
 
-kube::Json OpenUpgrade(metapb::UpgradeStatus::State state, const std::string& text) {
+// The oldest release that reads the data, but at least 0.8.0.
+shard::FeatureVersions ReleaseOfData(const tasks::Scope& scope) {
+  return shard::ReleaseAtMeta(scope.versions.meta);
+}
+
+shard::FeatureVersions ReleaseOfMetaLeader(const tasks::Scope& scope) {
+  if (!scope.moves || !scope.moves->has_upgrade()) return shard::kRelease08;
+  return shard::ReleaseOfTarget(scope.moves->upgrade().target_level());
+}
+
+// The newest release that a server runs, as far as the servers answer.
+shard::FeatureVersions ReleaseOfServers(const tasks::Scope& scope) {
+  shard::FeatureVersions newest = ReleaseOfMetaLeader(scope);
+  for (const tasks::Server& server : scope.servers) {
+    if (!server.status) continue;
+    newest = shard::Newer(newest, shard::ReleaseAt(server.gid, server.status->known_apply_level()));
+  }
+  return newest;
+}
+
+kube::Json OpenUpgrade(const tasks::Scope& scope, metapb::UpgradeStatus::State state,
+                       const std::string& text) {
+  const std::string_view release = ReleaseOfData(scope).release;
   return {{"finalized", false},
           {"rollbackPossible", true},
+          {"rollbackTo", release},
           {"waitsFor", NameOfWait(state)},
-          {"message", fmt::format("a rollback to {} is possible: {}",
-                                  shard::kBeforeFinalization.release, text)}};
+          {"message", fmt::format("a rollback to {} is possible: {}", release, text)}};
 }
 
 kube::Json FinalizedUpgrade(const tasks::Scope& scope) {
@@ -64,17 +87,49 @@ kube::Json ReportedUpgrade(const tasks::Scope& scope, const metapb::UpgradeStatu
         fmt::format(". To finalize, run `kubectl -n {} exec {} -- kdbctl upgrade finalize --yes`",
                     scope.cluster.ns, resources::PodName(scope.cluster, 0, 0));
   }
-  kube::Json json = OpenUpgrade(upgrade.state(), text);
+  kube::Json json = OpenUpgrade(scope, upgrade.state(), text);
   if (upgrade.state() == metapb::UpgradeStatus::DELAY) {
     json["finalizesAt"] = FinalizationTime(scope, upgrade.left_ms());
   }
   return json;
 }
 
+// A leader of 0.9.0 may still finalize its own upgrade, which ends the way back to 0.8.0.
+kube::Json UpgradeUnderOldLeader(const tasks::Scope& scope) {
+  constexpr auto kState = metapb::UpgradeStatus::OLD_SERVER;
+  const std::string text = "meta's leader runs an older release";
+  const metapb::UpgradeStatus& own = scope.moves->upgrade();
+  if (own.state() != metapb::UpgradeStatus::DELAY) return OpenUpgrade(scope, kState, text);
+  const std::string time = FinalizationTime(scope, own.left_ms());
+  kube::Json json = OpenUpgrade(scope, kState,
+                                fmt::format("{}, and finalizes the upgrade to {} at {}", text,
+                                            ReleaseOfMetaLeader(scope).release, time));
+  json["finalizesAt"] = time;
+  return json;
+}
+
+// Whether a silent server may be the only upgraded one, as when the new image fails to start.
+bool MayHideNewerServer(const tasks::Scope& scope, const shard::FeatureVersions& data) {
+  const kube::Json& before = scope.cluster.status;
+  const bool has_just_risen = kube::At<uint32_t>(before, "/featureVersion", 0) != data.groups;
+  if (shard::IsFinalized(data.meta) || has_just_risen) return false;
+  const bool one_is_silent =
+      !scope.moves || std::ranges::any_of(scope.servers, [](const tasks::Server& server) {
+        return !server.status;
+      });
+  const bool was_open = !kube::At<bool>(before, "/upgrade/finalized", true);
+  const bool image_changes = !scope.working_image.empty() && scope.image != scope.working_image;
+  return one_is_silent && (was_open || image_changes);
+}
+
 }  // namespace
 
 kube::Json UpgradeJson(const tasks::Scope& scope) {
-  if (shard::IsFinalized(scope.versions.meta)) return FinalizedUpgrade(scope);
+  // The status is about the release that the servers run, which may be older than the operator.
+  const shard::FeatureVersions data = ReleaseOfData(scope);
+  const shard::FeatureVersions servers = ReleaseOfServers(scope);
+  const bool servers_agree = data.meta >= shard::Newer(servers, shard::kRelease09).meta;
+  if (servers_agree && !MayHideNewerServer(scope, data)) return FinalizedUpgrade(scope);
   // A new cluster is below its first feature version for a moment.
   if (scope.roster.founding) return nullptr;
   if (!scope.moves) {
@@ -86,12 +141,11 @@ kube::Json UpgradeJson(const tasks::Scope& scope) {
                                     scope.cluster.hibernate ? "the cluster hibernated"
                                                             : "meta's leader stopped answering")}};
   }
-  if (scope.moves->has_upgrade()) return ReportedUpgrade(scope, scope.moves->upgrade());
-  const bool has_begun = std::ranges::any_of(scope.servers, [](const tasks::Server& server) {
-    return server.status && server.status->known_apply_level() > 0;
-  });
-  if (!has_begun) return nullptr;
-  return OpenUpgrade(metapb::UpgradeStatus::OLD_SERVER, "meta's leader runs an older release");
+  if (servers_agree)
+    return OpenUpgrade(scope, metapb::UpgradeStatus::SERVER_DOWN,
+                       "a server that may run a newer release does not answer");
+  if (ReleaseOfMetaLeader(scope).meta < servers.meta) return UpgradeUnderOldLeader(scope);
+  return scope.moves->has_upgrade() ? ReportedUpgrade(scope, scope.moves->upgrade()) : nullptr;
 }
 
 }  // namespace kdb::controller

@@ -5,7 +5,7 @@
 
 namespace kdb::controller {
 
-// Returns status.upgrade, or null while all servers run a release without finalization.
+// Returns status.upgrade, or null while all servers run a release before 0.9.0.
 kube::Json UpgradeJson(const tasks::Scope& scope);
 
 }  // namespace kdb::controller

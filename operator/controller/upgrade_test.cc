@@ -1,4 +1,4 @@
-// Upgrades from release 0.8.0, and rollbacks before and after finalization.
+// Upgrades from releases 0.8.0 and 0.9.0, and rollbacks before and after finalization.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -7,6 +7,7 @@
 
 #include "operator/controller/bad_days_fixture_test.h"
 #include "operator/tasks/images.h"
+#include "pkg/shard/feature_versions.h"
 
 namespace kdb::controller {
 namespace {
@@ -20,18 +21,24 @@ using ::testing::IsEmpty;
 class UpgradeTest : public BadDaysFixture {
  protected:
   static constexpr char kOld[] = "old:0.8.0";
-  static constexpr char kNew[] = "new:0.9.0";
+  static constexpr char kPrevious[] = "previous:0.9.0";
+  static constexpr char kNew[] = "new:0.10.0";
 
-  // Images with the name "old" have release 0.8.0, whose servers refuse finalized data.
+  // An image's name decides its release, whatever the tag says. Servers refuse newer data.
+  static shard::FeatureVersions ReleaseOf(const std::string& image) {
+    if (image.starts_with("old")) return shard::kRelease08;
+    return image.starts_with("previous") ? shard::kRelease09 : shard::kFinalized;
+  }
+
   UpgradeTest() {
     servers_.meta_level = 6;
     on_start_ = [this](Json& pod) {
       const std::string name = kube::NameOf(pod);
       if (!servers_.servers.contains(AddressOf(name))) return;
-      const bool old = kube::TextAt(pod, "/spec/containers/0/image").starts_with("old");
-      const uint32_t known = name.starts_with("my-meta") ? 7 : 14;
-      ServerIn(name).set_known_apply_level(old ? 0 : known);
-      if (old && servers_.meta_level == 7) CrashServer(pod);
+      const auto release = ReleaseOf(kube::TextAt(pod, "/spec/containers/0/image"));
+      const uint32_t known = name.starts_with("my-meta") ? release.meta : release.groups;
+      ServerIn(name).set_known_apply_level(release.meta < shard::kRelease09.meta ? 0 : known);
+      if (release.meta < servers_.meta_level) CrashServer(pod);
     };
     Start(Json{{"image", kOld}, {"tls", {{"cluster", false}, {"clients", "Disabled"}}}}.dump());
   }
@@ -40,6 +47,15 @@ class UpgradeTest : public BadDaysFixture {
   void Report(metapb::UpgradeStatus::State state, const std::string& text = "") {
     servers_.upgrade.emplace().set_state(state);
     servers_.upgrade->set_text(text);
+    servers_.upgrade->set_target_level(shard::kFinalized.meta);
+  }
+  // The cluster runs 0.9.0, and its leader reports `state`.
+  void RunPreviousRelease(metapb::UpgradeStatus::State state) {
+    SetImage(kPrevious);
+    Converge();
+    if (state == metapb::UpgradeStatus::FINALIZED) servers_.meta_level = shard::kRelease09.meta;
+    servers_.upgrade.emplace().set_state(state);
+    Rounds(1);
   }
   void Upgrade(const std::string& image = kNew) {
     SetImage(image);
@@ -49,7 +65,7 @@ class UpgradeTest : public BadDaysFixture {
     api_.deletions.clear();
   }
   void Finalize() {
-    servers_.meta_level = 7;
+    servers_.meta_level = shard::kFinalized.meta;
     Report(metapb::UpgradeStatus::FINALIZED);
   }
   void UpgradeForGood() {
@@ -100,6 +116,74 @@ TEST_F(UpgradeTest, TheStatusShowsAnUpgradeFromItsFirstServer) {
   EXPECT_EQ(Shown("rollbackPossible"), true);
 }
 
+TEST_F(UpgradeTest, ANewOperatorAloneBeginsNoUpgrade) {
+  RunPreviousRelease(metapb::UpgradeStatus::DELAY);
+  EXPECT_EQ(Shown("waitsFor"), "Delay");
+  EXPECT_EQ(Shown("rollbackTo"), "0.8.0");
+  RunPreviousRelease(metapb::UpgradeStatus::FINALIZED);
+  const Json finalized = Json::parse(R"({"finalized": true, "rollbackPossible": false,
+      "message": "the data needs release 0.9.0 or later"})");
+  EXPECT_EQ(Status()["upgrade"], finalized);
+  PatchSpec(R"({"hibernate": true})");
+  Rounds(5);
+  EXPECT_EQ(Status()["upgrade"], finalized);
+}
+
+TEST_F(UpgradeTest, AnUpgradeOfThePreviousReleaseGoesBackOnlyToThatRelease) {
+  RunPreviousRelease(metapb::UpgradeStatus::FINALIZED);
+  SetImage(kNew);
+  Rounds(3);
+  EXPECT_EQ(Shown("waitsFor"), "OldServer");
+  Upgrade();
+  EXPECT_EQ(Status()["featureVersion"], 14);
+  EXPECT_EQ(Shown("rollbackTo"), "0.9.0");
+  SetImage(kOld);
+  Rounds(2);
+  ExpectImageKept();
+  RunPreviousRelease(metapb::UpgradeStatus::FINALIZED);
+  EXPECT_THAT(Images(), ElementsAre(kPrevious));
+  EXPECT_EQ(Shown("finalized"), true);
+  EXPECT_THAT(Events(), Contains("Normal UpgradeFinalized").Times(1));
+}
+
+TEST_F(UpgradeTest, ANewImageThatFailsToStartCanBeRolledBack) {
+  RunPreviousRelease(metapb::UpgradeStatus::FINALIZED);
+  on_start_ = [this](Json& pod) {
+    CrashServer(pod);
+    servers_.servers.erase(AddressOf(kube::NameOf(pod)));
+  };
+  SetImage(kNew);
+  Rounds(5);
+  EXPECT_EQ(Shown("waitsFor"), "ServerDown");
+  EXPECT_EQ(Shown("rollbackTo"), "0.9.0");
+}
+
+TEST_F(UpgradeTest, TheCountdownOfAnOlderLeaderIsShown) {
+  RunPreviousRelease(metapb::UpgradeStatus::DELAY);
+  servers_.upgrade->set_left_ms(3'600'000);
+  SetImage(kNew);
+  Rounds(3);
+  EXPECT_EQ(Shown("waitsFor"), "OldServer");
+  EXPECT_TRUE(Shown("finalizesAt").is_string());
+  EXPECT_THAT(Shown("message").dump(), HasSubstr("finalizes the upgrade to 0.9.0 at"));
+}
+
+TEST_F(UpgradeTest, HibernationDoesNotEndAnUpgradeOfThePreviousRelease) {
+  RunPreviousRelease(metapb::UpgradeStatus::FINALIZED);
+  Upgrade();
+  PatchSpec(R"({"hibernate": true})");
+  Rounds(5);
+  EXPECT_EQ(Shown("finalized"), false);
+  EXPECT_EQ(Shown("waitsFor"), "Checking");
+}
+
+TEST_F(UpgradeTest, ThePreviousReleaseIsRefusedAfterFinalization) {
+  UpgradeForGood();
+  SetImage(kPrevious);
+  Rounds(2);
+  ExpectImageKept();
+}
+
 TEST_F(UpgradeTest, ReadyDoesNotWaitForFinalization) {
   Upgrade();
   PassAfter(std::chrono::hours(2));
@@ -110,8 +194,8 @@ TEST_F(UpgradeTest, ReadyDoesNotWaitForFinalization) {
   Finalize();
   Rounds(2);
   EXPECT_EQ(Status()["upgrade"], Json::parse(R"({"finalized": true, "rollbackPossible": false,
-      "message": "the data needs release 0.9.0 or later"})"));
-  EXPECT_EQ(Status()["featureVersion"], 14);
+      "message": "the data needs release 0.10.0 or later"})"));
+  EXPECT_EQ(Status()["featureVersion"], 15);
   EXPECT_THAT(Events(), Contains("Normal UpgradeFinalized").Times(1));
 }
 
@@ -149,7 +233,7 @@ TEST_F(UpgradeTest, ARollbackBeforeFinalizationReachesAllPods) {
   EXPECT_EQ(Status()["workingImage"], kOld);
 }
 
-TEST_F(UpgradeTest, ARollbackBeyondThePreviousReleaseIsRefused) {
+TEST_F(UpgradeTest, ARollbackBeyondTheDatasReleaseIsRefused) {
   Upgrade();
   SetImage("old:0.7.0");
   Rounds(2);
@@ -165,7 +249,7 @@ TEST_F(UpgradeTest, ARollbackAfterFinalizationRestartsNothing) {
   ExpectImageKept();
   EXPECT_EQ(Condition("Available"), "True Serving");
   EXPECT_THAT(Message("Stalled"),
-              AllOf(HasSubstr(kOld), HasSubstr(kNew), HasSubstr("release 0.9.0 or later")));
+              AllOf(HasSubstr(kOld), HasSubstr(kNew), HasSubstr("release 0.10.0 or later")));
   SetImage(kNew);
   Converge();
   EXPECT_EQ(PodUids(), pods);
@@ -210,7 +294,7 @@ TEST_F(UpgradeTest, AFollowersOldCatalogDoesNotLowerTheVersion) {
 TEST_F(UpgradeTest, AShardGroupShowsTheFinalizationWhileMetaIsDown) {
   Upgrade();
   servers_.meta = absl::UnavailableError("no answer");
-  ServerIn("my-shard-1-0").set_apply_level(14);
+  ServerIn("my-shard-1-0").set_apply_level(15);
   SetImage(kOld);
   Rounds(2);
   ExpectImageKept();
@@ -285,7 +369,7 @@ TEST_F(UpgradeTest, ARefusedImageDoesNotHideAFullDisk) {
   EXPECT_THAT(Message("Stalled"), AllOf(HasSubstr(kOld), HasSubstr("the disk is full")));
 }
 
-TEST_F(UpgradeTest, SecureSaysThatThePreviousReleaseDisablesNoCommands) {
+TEST_F(UpgradeTest, SecureSaysThatAnOldReleaseDisablesNoCommands) {
   PatchSpec(R"({"config": {"proxy": {"disable-commands": "FLUSHALL"}}})");
   Converge();
   EXPECT_THAT(Message("Secure"), HasSubstr("disable-commands"));

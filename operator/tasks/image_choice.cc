@@ -28,10 +28,8 @@ shard::FeatureVersions VersionsOfData(const Scope& scope) {
     if (server.status->cluster_id() != scope.cluster_id) continue;
     groups = std::max(groups, server.status->apply_level());
   }
-  for (const shard::FeatureVersions& versions : {shard::kFinalized, shard::kBeforeFinalization}) {
-    if (meta >= versions.meta || groups >= versions.groups) return versions;
-  }
-  return {};
+  if (meta < shard::kRelease08.meta && groups < shard::kRelease08.groups) return {};
+  return shard::Newer(shard::ReleaseAtMeta(meta), shard::ReleaseAtGroups(groups));
 }
 
 bool MetaHasVersion(const Scope& scope) {
@@ -51,9 +49,9 @@ uint64_t GroupWithWorkingImage(const Scope& scope) {
 // Returns the group's ready pods with the newest release, if that release reads the data. The
 // upgrade may still be finalized early in a rollback, so an older server proves nothing.
 std::vector<kube::Object> PodsOfNewestRelease(const Scope& scope, uint64_t gid) {
-  uint32_t newest = gid == 0 ? scope.versions.meta : scope.versions.groups;
+  uint32_t newest = scope.versions.OfGroup(gid);
   // Release 0.8.0 does not report the version that it supports.
-  if (MetaHasVersion(scope) && !shard::IsFinalized(scope.versions.meta)) newest = 0;
+  if (MetaHasVersion(scope) && scope.versions.meta < shard::kRelease09.meta) newest = 0;
   for (const Server* server : scope.Group(gid)) {
     if (server->status) newest = std::max(newest, server->status->known_apply_level());
   }

@@ -16,6 +16,7 @@
 #include "pkg/ctl/upgrade/upgrade_view.h"
 #include "pkg/rpc/admin_client.h"
 #include "pkg/rpc/leave_group.h"
+#include "pkg/shard/feature_versions.h"
 #include "pkg/shard/group_name.h"
 #include "pkg/shard/group_state.h"
 #include "pkg/shard/slot_table.h"
@@ -241,7 +242,8 @@ absl::StatusOr<metapb::ListMovesReply> AskMetaLeader(const std::vector<MemberRow
 
 bool AnyIsUpgraded(const std::vector<MemberRow>& rows) {
   return std::ranges::any_of(rows, [](const MemberRow& row) {
-    return row.status.has_value() && row.status->known_apply_level() > 0;
+    return row.status.has_value() &&
+           shard::Supports(row.gid, row.status->known_apply_level(), shard::kFinalized);
   });
 }
 

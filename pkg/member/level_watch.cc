@@ -18,6 +18,11 @@ uint32_t LevelWatch::Target(const GroupView::Levels& others) const {
   return std::min(Reachable(others), ceiling_.load());
 }
 
+void LevelWatch::RaiseCeiling(uint32_t level) {
+  MutexLock lock(mu_);
+  ceiling_ = std::max(ceiling_.load(), level);
+}
+
 void LevelWatch::StartLeading() {
   MutexLock lock(mu_);
   leads_since_ = parts_.clock.Monotonic();

@@ -30,7 +30,7 @@ class LevelWatch {
     const Clock& clock;
     obs::Logger logger;
     uint32_t known = 0;                 // by this program
-    uint32_t ceiling = UINT32_MAX;      // holds until SetCeiling
+    uint32_t ceiling = UINT32_MAX;      // holds until SetCeiling or RaiseCeiling
     std::function<uint32_t()> applied;  // what this member's state has
     // Logs a raise to `level`. `done` is told, once, whether it is in force. Must not block.
     std::function<void(uint32_t level, std::function<void(bool)> done)> propose;
@@ -43,6 +43,8 @@ class LevelWatch {
   uint32_t reachable() const { return Reachable(parts_.group.OtherLevels()); }
 
   void SetCeiling(uint32_t level) { ceiling_ = level; }
+  // A higher ceiling stays.
+  void RaiseCeiling(uint32_t level);
 
   void StartLeading();
   void StopLeading();

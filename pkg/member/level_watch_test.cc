@@ -176,6 +176,16 @@ TEST_F(LevelCeilingTest, TheLevelStopsAtTheCeilingUntilThatIsLifted) {
   EXPECT_THAT(proposed_, ElementsAre(1, 2));
 }
 
+TEST_F(LevelCeilingTest, AStaleCatalogDoesNotLowerTheCeiling) {
+  Say(2, 2);
+  Say(3, 2);
+  Lead();
+  levels_.RaiseCeiling(2);
+  levels_.RaiseCeiling(1);
+  levels_.Look();
+  EXPECT_THAT(proposed_, ElementsAre(2));
+}
+
 TEST_F(LevelCeilingTest, TheFirstUseWaitsForACeilingThatRisesDuringARaise) {
   Say(2, 2);
   Say(3, 2);

@@ -69,7 +69,7 @@ member::LevelWatch::Parts MetaReplica::ForLevels(const catalog::BirthCertificate
           .clock = env_.clock,
           .logger = env_.logger,
           .known = options_.known_level,
-          .ceiling = founds_cluster ? UINT32_MAX : shard::kBeforeFinalization.meta,
+          .ceiling = founds_cluster ? UINT32_MAX : shard::kRelease08.meta,
           .applied = [this] { return level_.load(); },
           .propose = propose};
 }
@@ -97,7 +97,7 @@ void MetaReplica::ProposeHashReport(raftnode::ProposeDone done) {
 void MetaReplica::Publish(const StatePtr& state) {
   level_ = LevelOf(state->catalog());
   // Only the first raise of a new cluster may pass the ceiling.
-  if (level_ > kBirthLevel) levels_.SetCeiling(shard::kBeforeFinalization.meta);
+  if (level_ > kBirthLevel) levels_.SetCeiling(shard::kRelease08.meta);
   links_.hub.Publish(state);
   cordon_.Follow(state->catalog());
 }

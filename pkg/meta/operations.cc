@@ -244,9 +244,10 @@ absl::StatusOr<uint64_t> Operations::Report(const metapb::ReportRequest& request
 absl::Status Operations::FinalizeUpgrade(const metapb::FinalizeUpgradeRequest& request,
                                          SteadyTime deadline) {
   KDB_ASSIGN_OR_RETURN(const StatePtr state, Fresh(request.cluster_id(), deadline));
-  if (shard::IsFinalized(LevelOf(state->catalog()))) return absl::OkStatus();
+  const shard::FeatureVersions target = shard::ReleaseOfTarget(request.target_level());
+  if (LevelOf(state->catalog()) >= target.meta) return absl::OkStatus();
   KDB_RETURN_IF_ERROR(reconciler_.finalizer().CheckReady(state->catalog(), log_.leadership().term));
-  return reconciler_.FinalizeUpgrade(deadline);
+  return reconciler_.FinalizeUpgrade(target, deadline);
 }
 
 absl::StatusOr<uint64_t> Operations::Recover(const catalog::Catalog& catalog, uint64_t index_base,
@@ -264,9 +265,11 @@ absl::StatusOr<uint64_t> Operations::Recover(const catalog::Catalog& catalog, ui
         "not every meta server has told the leader that it supports recovery: check that all of "
         "them are up, reach each other, and run this release");
   }
-  if (AwaitsRecovery(*hub_.Latest()) && shard::IsFinalized(LevelOf(catalog))) {
-    KDB_RETURN_IF_ERROR(reconciler_.finalizer().CheckMetaServers(hub_.Latest()->catalog()));
-    KDB_RETURN_IF_ERROR(reconciler_.FinalizeUpgrade(deadline));
+  // The cluster keeps the versions that it had, and so the release that it can go back to.
+  const shard::FeatureVersions had = shard::ReleaseAtMeta(LevelOf(catalog));
+  if (AwaitsRecovery(*hub_.Latest()) && had.meta > shard::kRelease08.meta) {
+    KDB_RETURN_IF_ERROR(reconciler_.finalizer().CheckMetaServers(hub_.Latest()->catalog(), had));
+    KDB_RETURN_IF_ERROR(reconciler_.FinalizeUpgrade(had, deadline));
   }
   absl::StatusOr<uint64_t> version = log_.Propose(command, deadline);
   reconciler_.Kick();
@@ -310,13 +313,13 @@ absl::Status Operations::RegisterServers(uint64_t gid, const std::vector<std::st
   KDB_RETURN_IF_ERROR(members.status());
   KDB_RETURN_IF_ERROR(CheckMayJoin(admin_, state->catalog(), gid, addresses));
   // A new cluster stops at the ceiling if its founders restart before their first raise.
-  if (catalog::Catalog raised = state->catalog();
-      LevelOf(raised) == shard::kBeforeFinalization.meta && raised.groups().empty() &&
-      raised.retired().empty()) {
+  if (catalog::Catalog raised = state->catalog(); LevelOf(raised) == shard::kRelease08.meta &&
+                                                  raised.groups().empty() &&
+                                                  raised.retired().empty()) {
     raised.set_apply_level(shard::kFinalized.meta);
     const bool all_new = CheckMayJoin(admin_, raised, gid, addresses).ok() &&
-                         reconciler_.finalizer().CheckMetaServers(raised).ok();
-    if (all_new) KDB_RETURN_IF_ERROR(reconciler_.FinalizeUpgrade(deadline));
+                         reconciler_.finalizer().CheckMetaServers(raised, shard::kFinalized).ok();
+    if (all_new) KDB_RETURN_IF_ERROR(reconciler_.FinalizeUpgrade(shard::kFinalized, deadline));
   }
   metalog::Command command;
   command.mutable_register_group()->set_gid(gid);

@@ -209,17 +209,17 @@ absl::Status Reconciler::FinalizeIfDue() {
   // A stale catalog could lack a member.
   KDB_RETURN_IF_ERROR(log_.Barrier(clock_.Now() + kCallTimeout));
   const StatePtr state = hub_.Latest();
-  const bool due = !AwaitsRecovery(*state) && finalizer_.IsSurveyDue(state->catalog()) &&
-                   finalizer_.Step(state->catalog(), term_);
-  return due ? FinalizeUpgrade(clock_.Now() + kCallTimeout) : absl::OkStatus();
+  if (AwaitsRecovery(*state) || !finalizer_.IsSurveyDue(state->catalog())) return absl::OkStatus();
+  const std::optional<shard::FeatureVersions> due = finalizer_.Step(state->catalog(), term_);
+  return due ? FinalizeUpgrade(*due, clock_.Now() + kCallTimeout) : absl::OkStatus();
 }
 
-absl::Status Reconciler::FinalizeUpgrade(SteadyTime deadline) {
+absl::Status Reconciler::FinalizeUpgrade(const shard::FeatureVersions& release,
+                                         SteadyTime deadline) {
   metalog::Command command;
-  command.mutable_raise_level()->set_level(shard::kFinalized.meta);
+  command.mutable_raise_level()->set_level(release.meta);
   KDB_RETURN_IF_ERROR(log_.Propose(command, deadline).status());
-  logger_->info("finalized the upgrade: a rollback to {} is no longer possible",
-                shard::kBeforeFinalization.release);
+  logger_->info("finalized the upgrade: the data needs release {} or later", release.release);
   return absl::OkStatus();
 }
 
@@ -349,7 +349,8 @@ absl::Status Reconciler::DeliverSlots(const std::string& cluster_id, const catal
   request.mutable_slots()->CopyFrom(assignment.slots());
   request.set_epoch(assignment.epoch());
   request.set_assignment(assignment.index());
-  request.set_finalized(shard::IsFinalized(hub_.Latest()->catalog().apply_level()));
+  request.set_meta_level(hub_.Latest()->catalog().apply_level());
+  request.set_finalized(request.meta_level() >= shard::kRelease09.meta);
   KDB_RETURN_IF_ERROR(rpc::AskLeader(LeaderFirst(group, group.leader()),
                                      [&](const std::string& address, std::string* hint) {
                                        KDB_RETURN_IF_ERROR(hub_.stopped());

@@ -68,8 +68,8 @@ class Reconciler {
   absl::Status Trouble(uint64_t gid) const;
   AutoBalance& balancer() { return balancer_; }
   Finalizer& finalizer() { return finalizer_; }
-  // Logs the raise, without any check. Errors as CatalogLog::Propose.
-  absl::Status FinalizeUpgrade(SteadyTime deadline);
+  // Logs the raise to the release's versions, without any check. Errors as CatalogLog::Propose.
+  absl::Status FinalizeUpgrade(const shard::FeatureVersions& release, SteadyTime deadline);
 
  private:
   // Instead of the one that was planned before.

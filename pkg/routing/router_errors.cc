@@ -148,8 +148,8 @@ std::string UpgradeReply(std::string_view command, uint64_t gid) {
 
 std::string UpgradeReply(const redis::Command& command, uint32_t level, uint64_t gid) {
   const bool form = command.level <= level && command.form_level > level;
-  // At this level, only the features of a finalized cluster are missing.
-  const bool awaits_finalization = level == shard::kBeforeFinalization.groups;
+  // Only a finalization raises a group beyond this level.
+  const bool awaits_finalization = level >= shard::kRelease08.groups;
   return fmt::format("-ERR {}{}{}\r\n", form ? "this form of " : "", NotYetText(command.name, gid),
                      awaits_finalization ? "; run kdbctl upgrade finalize" : "");
 }

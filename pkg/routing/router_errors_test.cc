@@ -54,8 +54,10 @@ TEST(RouterErrors, Others) {
   redis::Command later{};
   later.name = "later";
   later.level = shard::kFinalized.groups;
-  EXPECT_TRUE(UpgradeReply(later, shard::kBeforeFinalization.groups, 2)
-                  .ends_with("is not finished; run kdbctl upgrade finalize\r\n"));
+  for (const uint32_t level : {shard::kRelease08.groups, shard::kRelease09.groups}) {
+    EXPECT_TRUE(UpgradeReply(later, level, 2)
+                    .ends_with("is not finished; run kdbctl upgrade finalize\r\n"));
+  }
   EXPECT_EQ(LongTransactionReply(50, 40),
             "-ERR a transaction of 50 bytes exceeds the limit of 40 bytes; nothing was executed. "
             "Send fewer commands at once\r\n");

@@ -135,10 +135,11 @@ absl::StatusOr<limitspb::SetReply> LimitsClient::Set(const catalog::Catalog& cat
                                                      Timeout timeout) {
   KDB_RETURN_IF_ERROR(shard::CheckStandaloneLimit(change.number(), change.max_bytes()));
   // An older server would ignore the field, and evict keys without an expiry too.
-  if (change.eviction() != limitspb::EXPIRING_FIRST && !shard::IsFinalized(catalog.apply_level())) {
-    return absl::UnimplementedError(fmt::format(
-        "this eviction policy needs feature version {}: finalize the upgrade to 0.9.0 first",
-        kEvictionLevel));
+  if (change.eviction() != limitspb::EXPIRING_FIRST &&
+      shard::ReleaseAtMeta(catalog.apply_level()).groups < kEvictionLevel) {
+    return absl::UnimplementedError(
+        fmt::format("this eviction policy needs feature version {}: finalize the upgrade first",
+                    kEvictionLevel));
   }
   // Only a first limit needs the other groups. They must not keep a user from ending eviction.
   if (change.max_bytes() != 0) {

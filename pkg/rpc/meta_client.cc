@@ -10,6 +10,7 @@
 #include "pkg/base/status.h"
 #include "pkg/rpc/audit.h"
 #include "pkg/rpc/channel.h"
+#include "pkg/shard/feature_versions.h"
 #include "proto/rescue.grpc.pb.h"
 
 namespace kdb::rpc {
@@ -170,7 +171,9 @@ absl::StatusOr<metapb::ListCrossSlotReply> MetaClient::ListCrossSlot(Timeout tim
 }
 
 absl::Status MetaClient::FinalizeUpgrade(Timeout timeout) {
-  return Run(&Stub::FinalizeUpgrade, metapb::FinalizeUpgradeRequest(), timeout).status();
+  metapb::FinalizeUpgradeRequest request;
+  request.set_target_level(shard::kFinalized.meta);
+  return Run(&Stub::FinalizeUpgrade, request, timeout).status();
 }
 
 absl::Status MetaClient::ForgetCommands(const std::vector<std::string>& commands, Timeout timeout) {

@@ -5,6 +5,7 @@
 #include "pkg/rpc/channel.h"
 #include "pkg/server/copies/copy_source.h"
 #include "pkg/server/kv_replica.h"
+#include "pkg/shard/feature_versions.h"
 
 namespace kdb::server {
 
@@ -49,7 +50,8 @@ grpc::ServerUnaryReactor* AdminService::OwnSlots(grpc::CallbackServerContext* co
     done(s);
   } else {
     // A new group may lack the catalog, and its first session must find the newest level.
-    if (request->finalized()) ReplicaOf(**member).NoteFinalized();
+    ReplicaOf(**member).NoteMetaLevel(
+        std::max(request->meta_level(), request->finalized() ? shard::kRelease09.meta : 0));
     ReplicaOf(**member).OwnSlots(own, done);
   }
   return reactor;

@@ -144,7 +144,7 @@ member::LevelWatch::Parts KvReplica::ForLevels() {
           .clock = env_.clock,
           .logger = env_.logger,
           .known = options_.shard.local.known_apply_level,
-          .ceiling = shard::kBeforeFinalization.groups,
+          .ceiling = shard::kRelease08.groups,
           .applied = [this] { return state_->stats().apply_level; },
           .propose =
               [this](uint32_t level, std::function<void(bool)> done) {
@@ -234,15 +234,15 @@ KvReplica::~KvReplica() {
   reads_.Revoke();
 }
 
-void KvReplica::NoteFinalized() {
-  levels_->SetCeiling(UINT32_MAX);
+void KvReplica::NoteMetaLevel(uint32_t level) {
+  levels_->RaiseCeiling(shard::ReleaseAtMeta(level).groups);
   levels_->Look();
 }
 
 void KvReplica::FollowCatalog(const catalog::Catalog& catalog) {
   cordon_.Follow(catalog);
   imports_.Follow(catalog);
-  if (shard::IsFinalized(catalog.apply_level())) levels_->SetCeiling(UINT32_MAX);
+  levels_->RaiseCeiling(shard::ReleaseAtMeta(catalog.apply_level()).groups);
 }
 
 void KvReplica::Write(std::string_view batch, ReplyDone done) {

@@ -97,8 +97,9 @@ class KvReplica final : public member::Replica, public MoveSource {
   // Takes this member's cordon, the moves that may still begin, and the finalization of an upgrade
   // from the catalog.
   void FollowCatalog(const catalog::Catalog& catalog);
-  // Lets the group reach the newest apply level. A leader proposes a raise that is due at once.
-  void NoteFinalized();
+  // Lets the group reach the feature version that belongs to meta's. A leader proposes a raise that
+  // is due at once.
+  void NoteMetaLevel(uint32_t level);
 
   bool leads() const { return leads_in_.load(std::memory_order_relaxed) != 0; }
   // Counts the large replies that are not sent yet.

@@ -1134,13 +1134,16 @@ spec:
                       description: True once the upgrade is finalized, and in a new cluster.
                       type: boolean
                     rollbackPossible:
-                      description: True while release 0.8.0 can read the data. Absent if the operator cannot find out.
+                      description: True while an earlier release can read the data. Absent if the operator cannot find out.
                       type: boolean
+                    rollbackTo:
+                      description: The oldest release that can read the data. Absent unless a rollback is possible.
+                      type: string
                     waitsFor:
                       description: What finalization waits for, which is OldServer, ServerDown, OldProxy, Checking, Delay or Manual.
                       type: string
                     finalizesAt:
-                      description: With Delay, when the upgrade will be finalized, to within 30 seconds.
+                      description: When meta's leader will finalize the upgrade to its own release, to within 30 seconds.
                       type: string
                     message:
                       description: The state in words, with the server or proxy that finalization waits for.

@@ -119,9 +119,10 @@ Outcome CheckImportSecrets(Scope& scope, const api::Import& spec) {
 
 // The Job gets the servers' image. The feature version alone would wait for the finalization.
 bool ImageImportsByScan(const Scope& scope) {
-  return shard::IsFinalized(scope.catalog->apply_level()) ||
+  return scope.catalog->apply_level() >= shard::kRelease09.meta ||
          std::ranges::any_of(scope.Group(0), [](const Server* server) {
-           return server->status && shard::IsFinalized(server->status->known_apply_level());
+           return server->status &&
+                  shard::Supports(0, server->status->known_apply_level(), shard::kRelease09);
          });
 }
 

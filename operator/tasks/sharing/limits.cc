@@ -36,7 +36,7 @@ absl::StatusOr<limitspb::SetReply> SendLimit(Scope& scope, uint32_t database, ui
 Outcome LimitError(uint32_t database, const absl::Status& error) {
   if (absl::IsUnimplemented(error)) {
     return Fail("UpgradeNeeded",
-                "spec.databases needs release 0.8.0 in all servers, and a finalized 0.9.0 for "
+                "spec.databases needs release 0.8.0 in all servers, and feature version 14 for "
                 "EvictAny and EvictVolatile: set a newer spec.image, wait for the rolling restart "
                 "to end, or finalize the upgrade (" +
                     std::string(error.message()) + ")");

@@ -64,27 +64,29 @@ class Restorer {
     return all;
   }
 
-  bool IsOfFinalizedCluster() const {
-    return std::ranges::any_of(result_.point.groups, [](const GroupPoint& group) {
-      return group.mark.apply_level() >= shard::kFinalized.groups;
-    });
+  // The oldest release that reads the backup's records, but at least 0.8.0.
+  shard::FeatureVersions NeededRelease() const {
+    uint32_t level = 0;
+    for (const GroupPoint& group : result_.point.groups)
+      level = std::max(level, group.mark.apply_level());
+    return shard::ReleaseAtGroups(level);
   }
 
   // Refuses before the bootstrap, so the servers stay empty for an older backup.
   absl::Status CheckReleases() {
-    if (!IsOfFinalizedCluster()) return absl::OkStatus();
+    const shard::FeatureVersions needed = NeededRelease();
+    // Servers before 0.9.0 do not report what they support.
+    if (needed.meta < shard::kRelease09.meta) return absl::OkStatus();
     const std::vector<std::string> all = AllServers();
     const auto replies = admin_.Status(all, kChangeTimeout);
     for (size_t i = 0; i < all.size(); ++i) {
       KDB_RETURN_IF_ERROR(replies[i].status());
-      const bool is_meta = i < options_.meta.size();
-      if (replies[i]->known_apply_level() >=
-          (is_meta ? shard::kFinalized.meta : shard::kFinalized.groups))
-        continue;
+      const uint64_t gid = i < options_.meta.size() ? 0 : 1;
+      if (shard::Supports(gid, replies[i]->known_apply_level(), needed)) continue;
       return absl::FailedPreconditionError(fmt::format(
           "this backup needs servers of release {} or later, and {} runs {}. Upgrade the servers, "
           "or restore a time before the finalization; nothing was changed",
-          shard::kFinalized.release, all[i], replies[i]->version()));
+          needed.release, all[i], replies[i]->version()));
     }
     return absl::OkStatus();
   }
@@ -213,10 +215,13 @@ class Restorer {
   // The records of a finalized cluster need groups that are finalized, too. A group learns that
   // from its catalog, a moment after its birth.
   absl::Status AwaitFeatureVersion(ImportTarget& target) {
-    if (!IsOfFinalizedCluster()) return absl::OkStatus();
-    // This changes something only if a meta server restarted in the cluster's first moment.
-    KDB_RETURN_IF_ERROR(meta_.FinalizeUpgrade(kChangeTimeout));
-    const wire::Import question{.move = kRestoreMove, .level = shard::kFinalized.groups};
+    const shard::FeatureVersions needed = NeededRelease();
+    if (needed.meta <= shard::kRelease08.meta) return absl::OkStatus();
+    KDB_ASSIGN_OR_RETURN(const metapb::QueryReply now, meta_.Query(kChangeTimeout));
+    // Meta is behind only if one of its servers restarted in the cluster's first moment.
+    if (now.catalog().apply_level() < needed.meta)
+      KDB_RETURN_IF_ERROR(meta_.FinalizeUpgrade(kChangeTimeout));
+    const wire::Import question{.move = kRestoreMove, .level = needed.groups};
     const Clock::Duration deadline = clock_.Monotonic() + kRaisePatience;
     for (const auto& [gid, _] : groups_) {
       // The fill reports a group that stays behind, and any other error.

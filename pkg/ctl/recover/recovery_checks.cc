@@ -91,13 +91,12 @@ absl::StatusOr<std::set<uint64_t>> GroupsToAbandon(const catalog::Catalog& cache
 
 absl::Status CheckMetaRelease(const catalog::Catalog& cached, const std::string& address,
                               const shardpb::StatusReply& status) {
-  if (!shard::IsFinalized(cached.apply_level()) || shard::IsFinalized(status.known_apply_level())) {
-    return absl::OkStatus();
-  }
+  const shard::FeatureVersions needed = shard::ReleaseAtMeta(cached.apply_level());
+  if (shard::Supports(0, status.known_apply_level(), needed)) return absl::OkStatus();
   return absl::FailedPreconditionError(
       fmt::format("the cluster needs release {} or later, and {} runs an older release: upgrade "
                   "that server, and repeat the command",
-                  shard::kFinalized.release, address));
+                  needed.release, address));
 }
 
 bool IsRecoveredOn(const catalog::Catalog& catalog, const std::vector<NewMetaServer>& servers) {

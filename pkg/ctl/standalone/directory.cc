@@ -300,10 +300,12 @@ absl::Status StandaloneDir::SetAside() {
   return absl::OkStatus();
 }
 
-absl::Status StandaloneDir::MarkFormed(bool finalized) {
+absl::Status StandaloneDir::MarkFormed(uint32_t meta_level) {
   state_.formed = true;
   state_.importing = false;
-  state_.release = finalized ? release_ : std::string(shard::kBeforeFinalization.release);
+  state_.release = shard::IsFinalized(meta_level)
+                       ? release_
+                       : std::string(shard::ReleaseAtMeta(meta_level).release);
   return Save();
 }
 

@@ -9,7 +9,7 @@
 // standalone.json is replaced atomically. It is written before the servers first start, and gets
 // "formed" before the proxy first starts. So a directory that is not formed has no client's data,
 // unless somebody copied it there, and the next start begins again. Releases older than "release"
-// refuse the directory, so that field names the previous release until an upgrade is finalized.
+// refuse the directory, so that field names an earlier release until an upgrade is finalized.
 //
 // A first start imports the dump that Redis has left here, and never changes that file. Meanwhile
 // standalone.json has "importing": meta/ and kv/ then hold only a part of the dump, so the next
@@ -27,6 +27,7 @@
 #include "pkg/ctl/standalone/arguments.h"
 #include "pkg/ctl/standalone/memory_limit.h"
 #include "pkg/env/file_system.h"
+#include "pkg/shard/feature_versions.h"
 
 namespace kdb::ctl {
 
@@ -63,7 +64,8 @@ class StandaloneDir {
   // Deletes what a failed import has written. Call it after the servers have ended.
   absl::Status AbandonImport();
   // Call it before the proxy starts for clients, and again when an upgrade is finalized.
-  absl::Status MarkFormed(bool finalized = true);
+  // `meta_level` is the catalog's feature version.
+  absl::Status MarkFormed(uint32_t meta_level = shard::kFinalized.meta);
   // The record is durable on return.
   absl::Status RecordMemoryLimit(const MemoryLimitRecord& record);
 

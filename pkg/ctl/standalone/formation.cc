@@ -106,7 +106,7 @@ absl::Status Formation::CheckMember(uint64_t gid, const std::string& address) {
 
 absl::Status Formation::CheckCatalog() {
   KDB_ASSIGN_OR_RETURN(const metapb::QueryReply reply, meta_.Query(kFormationCall));
-  finalized_ = shard::IsFinalized(reply.catalog().apply_level());
+  meta_level_ = reply.catalog().apply_level();
   const auto& groups = reply.catalog().groups();
   const bool current = HasMemberAt(reply.catalog().meta(), ports_.meta()) &&
                        std::any_of(groups.begin(), groups.end(), [&](const catalog::Group& group) {
@@ -116,9 +116,9 @@ absl::Status Formation::CheckCatalog() {
                  : absl::UnavailableError("the catalog does not have the servers' new ports yet");
 }
 
-void Formation::RefreshFinalized() {
+void Formation::RefreshMetaLevel() {
   const absl::StatusOr<metapb::QueryReply> reply = meta_.Query(kRefreshCall);
-  if (reply.ok()) finalized_ = shard::IsFinalized(reply->catalog().apply_level());
+  if (reply.ok()) meta_level_ = reply->catalog().apply_level();
 }
 
 absl::StatusOr<metapb::UsersReply> Formation::Users() {
@@ -137,9 +137,9 @@ absl::StatusOr<limitspb::SetReply> Formation::SetLimit(const limitspb::Change& c
   KDB_RETURN_IF_ERROR(retry_([&]() -> absl::Status {
     KDB_ASSIGN_OR_RETURN(const metapb::QueryReply meta, meta_.Query(kFormationCall));
     reply = limits_.Set(meta.catalog(), change, kSetLimitCall);
-    const bool gives_up = (absl::IsUnimplemented(reply.status()) && !finalized_) ||
-                          absl::IsResourceExhausted(reply.status()) ||
-                          std::chrono::steady_clock::now() >= deadline;
+    const bool gives_up =
+        (absl::IsUnimplemented(reply.status()) && meta_level_ < shard::kRelease09.meta) ||
+        absl::IsResourceExhausted(reply.status()) || std::chrono::steady_clock::now() >= deadline;
     return gives_up ? absl::OkStatus() : reply.status();
   }));
   return reply;

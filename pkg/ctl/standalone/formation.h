@@ -13,6 +13,7 @@
 #include "pkg/rpc/admin_client.h"
 #include "pkg/rpc/limits_client.h"
 #include "pkg/rpc/meta_client.h"
+#include "pkg/shard/feature_versions.h"
 
 namespace kdb::ctl {
 
@@ -31,10 +32,12 @@ class Formation {
 
   // These are valid after Found or Resume.
   const std::string& cluster_id() const { return cluster_id_; }
+  // The catalog's feature version.
+  uint32_t meta_level() const { return meta_level_; }
   // False while the upgrade of a resumed standalone can be rolled back.
-  bool finalized() const { return finalized_; }
-  // Asks meta once, and updates finalized(). That value stays if meta does not answer.
-  void RefreshFinalized();
+  bool finalized() const { return shard::IsFinalized(meta_level_); }
+  // Asks meta once, and updates meta_level(). That value stays if meta does not answer.
+  void RefreshMetaLevel();
   absl::StatusOr<metapb::UsersReply> Users();
   absl::StatusOr<limitspb::SetReply> SetLimit(const limitspb::Change& change);
   // Returns the databases that have a limit. It tries only once.
@@ -55,7 +58,7 @@ class Formation {
   rpc::AdminClient admin_;
   rpc::LimitsClient limits_;
   std::string cluster_id_;
-  bool finalized_ = true;
+  uint32_t meta_level_ = shard::kFinalized.meta;
 };
 
 enum class LimitSource : uint8_t { kDatabaseLimit, kMaxMemory };

@@ -234,7 +234,7 @@ class Standalone {
     StartMembers(/*restart=*/false);
     Formation formation(plan_.ports, [this](auto step) { return Retry(step); });
     absl::Status status = dir_->state().formed ? formation.Resume() : formation.Found();
-    if (status.ok()) status = dir_->MarkFormed(formation.finalized());
+    if (status.ok()) status = dir_->MarkFormed(formation.meta_level());
     if (status.ok()) {
       supervisor_->Add({plan_.SetupProxy(formation.cluster_id())});
       status = Retry([this] {
@@ -258,11 +258,11 @@ class Standalone {
   absl::Status Start(Formation& formation) {
     const bool resumes = dir_->state().formed;
     KDB_RETURN_IF_ERROR(resumes ? formation.Resume() : formation.Found());
-    KDB_RETURN_IF_ERROR(dir_->MarkFormed(formation.finalized()));
+    KDB_RETURN_IF_ERROR(dir_->MarkFormed(formation.meta_level()));
     if (!formation.finalized()) {
       logger_->info(
           "a rollback to {} is possible until the upgrade is finalized: see kdbctl upgrade status",
-          shard::kBeforeFinalization.release);
+          shard::ReleaseAtMeta(formation.meta_level()).release);
     }
     KDB_ASSIGN_OR_RETURN(const metapb::UsersReply users, formation.Users());
     KDB_ASSIGN_OR_RETURN(const std::string redefined,
@@ -334,7 +334,7 @@ class Standalone {
   // The record only gives an older release a clearer refusal: its servers also refuse the data.
   void RecordFinalization(Formation& formation) {
     if (formation.finalized()) return;
-    formation.RefreshFinalized();
+    formation.RefreshMetaLevel();
     if (!formation.finalized()) return;
     if (const absl::Status saved = dir_->MarkFormed(); !saved.ok()) {
       logger_->warn("cannot record the finalized upgrade before the next start: {}",

@@ -10,7 +10,6 @@
 #include "pkg/base/random.h"
 #include "pkg/base/status.h"
 #include "pkg/ctl/printable.h"
-#include "pkg/shard/feature_versions.h"
 
 namespace kdb::ctl {
 namespace {
@@ -33,7 +32,7 @@ absl::Status CheckMayFinalize(const UpgradeView& view, bool confirmed) {
   return absl::FailedPreconditionError(
       fmt::format("finalizing rules out a rollback to {} for good; nothing was changed. If you "
                   "want that, repeat the command with --yes",
-                  shard::kBeforeFinalization.release));
+                  view.rollback_release));
 }
 
 // Meta would answer UNAVAILABLE in these states, which its client cannot tell from a lost reply.
@@ -88,8 +87,9 @@ absl::Status UpgradeCommands::FinalizeMeta(bool confirmed) {
     if (!AwaitsProxyReports(view)) {
       // The view may be seconds old, so meta judges old and silent servers again.
       absl::Status status = meta_.FinalizeUpgrade(options_.timeout);
-      if (status.ok() || absl::IsFailedPrecondition(status)) return status;
-      if (!absl::IsDeadlineExceeded(status) || terminal_.Now() >= limit) {
+      if (absl::IsFailedPrecondition(status)) return status;
+      // A leader of the previous release also answers OK, so only the next view proves success.
+      if ((!status.ok() && !absl::IsDeadlineExceeded(status)) || terminal_.Now() >= limit) {
         return WithContext(kFinalizationUnknown, status);
       }
     } else if (terminal_.Now() >= limit) {

@@ -18,9 +18,10 @@ using ::testing::HasSubstr;
 
 // `versions` are those that groups 1 and 2 have reported.
 metapb::ListMovesReply UpgradeIn(UpgradeStatus::State state,
-                                 const std::vector<uint32_t>& versions = {13, 13}) {
+                                 const std::vector<uint32_t>& versions = {14, 14}) {
   metapb::ListMovesReply reply = TwoGroups(512);
-  reply.mutable_catalog()->set_apply_level(state == UpgradeStatus::FINALIZED ? 7 : 6);
+  reply.mutable_catalog()->set_apply_level(state == UpgradeStatus::FINALIZED ? 8 : 7);
+  reply.mutable_upgrade()->set_target_level(8);
   reply.mutable_upgrade()->set_state(state);
   reply.mutable_upgrade()->set_text("the cause");
   if (state == UpgradeStatus::DELAY) reply.mutable_upgrade()->set_left_ms(89'500);
@@ -81,33 +82,61 @@ class UpgradeCommandsTest : public ::testing::Test, private metapb::Meta::Servic
 TEST_F(UpgradeCommandsTest, StatusNamesTheReleaseTheWaitAndTheCommand) {
   ASSERT_TRUE(With({UpgradeIn(UpgradeStatus::DELAY)}).Status().ok());
   EXPECT_EQ(terminal_.out,
-            "upgrade: not finalized, feature version 13; a rollback to 0.8.0 is possible\n"
+            "upgrade: not finalized, feature version 14; a rollback to 0.9.0 is possible\n"
             "finalization follows in 1 min 30 s; to finalize now, run kdbctl upgrade finalize\n");
+}
+
+TEST_F(UpgradeCommandsTest, AClusterThatWasNeverFinalizedCanGoFurtherBack) {
+  metapb::ListMovesReply listing = UpgradeIn(UpgradeStatus::MANUAL, {13, 13});
+  listing.mutable_catalog()->set_apply_level(6);
+  ASSERT_TRUE(With({listing}).Status().ok());
+  EXPECT_THAT(terminal_.out, HasSubstr("feature version 13; a rollback to 0.8.0 is possible"));
+  EXPECT_THAT(With({listing}).Finalize(false).ToString(),
+              HasSubstr("a rollback to 0.8.0 for good"));
+  // One group is ahead of a recovered meta group.
+  listing.mutable_groups(0)->set_apply_level(14);
+  EXPECT_THAT(UpgradeText(UpgradeViewOf({}, listing)),
+              HasSubstr("a rollback to 0.9.0 is possible"));
+}
+
+TEST_F(UpgradeCommandsTest, ALeaderOfThePreviousReleaseSpeaksOfItsOwnUpgrade) {
+  metapb::ListMovesReply listing = UpgradeIn(UpgradeStatus::FINALIZED, {14, 14});
+  listing.mutable_catalog()->set_apply_level(7);
+  listing.mutable_upgrade()->clear_target_level();
+  EXPECT_THAT(With({listing}).Finalize(true).ToString(), HasSubstr("leader runs an older release"));
+
+  listing = UpgradeIn(UpgradeStatus::DELAY, {13, 13});
+  listing.mutable_catalog()->set_apply_level(6);
+  listing.mutable_upgrade()->clear_target_level();
+  EXPECT_THAT(With({listing}).Finalize(true).ToString(), HasSubstr("leader runs an older release"));
+  EXPECT_EQ(calls_, 0);
+  ASSERT_TRUE(With({listing}).Status().ok());
+  EXPECT_THAT(terminal_.out, HasSubstr("finalizes the upgrade to 0.9.0 in 1 min 30 s"));
 }
 
 TEST_F(UpgradeCommandsTest, JsonHasTheLowestVersionOfAnyGroup) {
   options_.output = Output::kJson;
-  ASSERT_TRUE(With({UpgradeIn(UpgradeStatus::OLD_SERVER, {13, 12})}).Status().ok());
+  ASSERT_TRUE(With({UpgradeIn(UpgradeStatus::OLD_SERVER, {14, 13})}).Status().ok());
   EXPECT_EQ(nlohmann::json::parse(terminal_.out), nlohmann::json::parse(R"({
-      "finalized": false, "rollback_possible": true, "feature_version": 12,
+      "finalized": false, "rollback_possible": true, "rollback_to": "0.9.0", "feature_version": 13,
       "waits_for": "old_server", "text": "the cause", "left_seconds": 0})"));
 }
 
 TEST_F(UpgradeCommandsTest, FinalizeWaitsForProxiesAndThenForGroups) {
   EXPECT_EQ(With({UpgradeIn(UpgradeStatus::CHECKING), UpgradeIn(UpgradeStatus::OLD_PROXY),
-                  UpgradeIn(UpgradeStatus::MANUAL), UpgradeIn(UpgradeStatus::FINALIZED, {14, 13}),
-                  UpgradeIn(UpgradeStatus::FINALIZED, {14, 14})})
+                  UpgradeIn(UpgradeStatus::MANUAL), UpgradeIn(UpgradeStatus::FINALIZED, {15, 14}),
+                  UpgradeIn(UpgradeStatus::FINALIZED, {15, 15})})
                 .Finalize(true),
             absl::OkStatus());
   EXPECT_EQ(calls_, 1);
   EXPECT_EQ(terminal_.out,
-            "upgrade: finalized, feature version 14; a rollback to 0.8.0 is not possible\n");
+            "upgrade: finalized, feature version 15; a rollback to 0.9.0 is not possible\n");
 }
 
 TEST_F(UpgradeCommandsTest, OnlyAChangeNeedsConfirmation) {
   EXPECT_THAT(With({UpgradeIn(UpgradeStatus::DELAY)}).Finalize(false).ToString(),
               HasSubstr("--yes"));
-  EXPECT_TRUE(With({UpgradeIn(UpgradeStatus::FINALIZED, {14, 14})}).Finalize(false).ok());
+  EXPECT_TRUE(With({UpgradeIn(UpgradeStatus::FINALIZED, {15, 15})}).Finalize(false).ok());
   EXPECT_EQ(calls_, 0);
 }
 
@@ -125,6 +154,11 @@ TEST_F(UpgradeCommandsTest, AnOldLeaderIsNotCalled) {
   EXPECT_EQ(calls_, 0);
 }
 
+TEST_F(UpgradeCommandsTest, AnOldLeaderThatTakesOverFinalizesNothing) {
+  EXPECT_THAT(With({UpgradeIn(UpgradeStatus::MANUAL), TwoGroups(512)}).Finalize(true).ToString(),
+              HasSubstr("the upgrade is not finalized: meta's leader runs an older release"));
+}
+
 TEST_F(UpgradeCommandsTest, MetaJudgesAServerThatWasDown) {
   refuses_ = true;
   EXPECT_EQ(With({UpgradeIn(UpgradeStatus::SERVER_DOWN)}).Finalize(true),
@@ -138,21 +172,21 @@ TEST_F(UpgradeCommandsTest, CtrlCPreventsTheCall) {
 }
 
 TEST_F(UpgradeCommandsTest, AGroupWithoutAReportIsLate) {
-  EXPECT_THAT(With({UpgradeIn(UpgradeStatus::FINALIZED, {14})}).Finalize(true).ToString(),
+  EXPECT_THAT(With({UpgradeIn(UpgradeStatus::FINALIZED, {15})}).Finalize(true).ToString(),
               ::testing::ContainsRegex("is finalized, but.*group 2 has not reported"));
 }
 
 TEST(UpgradeViewTest, AGroupAheadOfMetaRulesOutARollback) {
-  const UpgradeView view = UpgradeViewOf({}, UpgradeIn(UpgradeStatus::CHECKING, {13, 14}));
+  const UpgradeView view = UpgradeViewOf({}, UpgradeIn(UpgradeStatus::CHECKING, {14, 15}));
   EXPECT_THAT(UpgradeText(view), HasSubstr("is not possible"));
 }
 
 TEST(UpgradeViewTest, WithoutALeaderOnlyAFinalizedCatalogCounts) {
   catalog::Catalog catalog;
-  catalog.set_apply_level(6);
+  catalog.set_apply_level(7);
   EXPECT_EQ(UpgradeJson(UpgradeViewOf(catalog, absl::UnavailableError("")))["rollback_possible"],
             false);
-  catalog.set_apply_level(7);
+  catalog.set_apply_level(8);
   EXPECT_TRUE(UpgradeViewOf(catalog, absl::UnavailableError("")).finalized());
 }
 
@@ -164,9 +198,9 @@ TEST_F(UpgradeCommandsTest, AnOldClusterHasNothingToRollBack) {
 }
 
 TEST(UpgradeViewTest, AnUpgradeLastsWhileAGroupReportsTheOldVersion) {
-  EXPECT_TRUE(IsUnderWay(UpgradeViewOf({}, UpgradeIn(UpgradeStatus::FINALIZED, {14, 13}))));
-  EXPECT_FALSE(IsUnderWay(UpgradeViewOf({}, UpgradeIn(UpgradeStatus::FINALIZED, {14, 14}))));
-  EXPECT_FALSE(IsUnderWay(UpgradeViewOf({}, UpgradeIn(UpgradeStatus::FINALIZED, {14}))));
+  EXPECT_TRUE(IsUnderWay(UpgradeViewOf({}, UpgradeIn(UpgradeStatus::FINALIZED, {15, 14}))));
+  EXPECT_FALSE(IsUnderWay(UpgradeViewOf({}, UpgradeIn(UpgradeStatus::FINALIZED, {15, 15}))));
+  EXPECT_FALSE(IsUnderWay(UpgradeViewOf({}, UpgradeIn(UpgradeStatus::FINALIZED, {15}))));
 }
 
 }  // namespace

@@ -38,9 +38,11 @@ class HoldRoundTest : public LoanTest {
   std::optional<LoanGroup> runner_;
 };
 
-TEST_F(HoldRoundTest, Levels10To12ShareRounds) {
-  for (const uint32_t lender : {kLoanLevel, kHoldLevel, kPriceLevel}) {
-    for (const uint32_t home : {kLoanLevel, kHoldLevel, kPriceLevel}) {
+TEST_F(HoldRoundTest, AllLevelsWithLoansShareRounds) {
+  for (const uint32_t lender :
+       {kLoanLevel, kHoldLevel, kPriceLevel, kClockLevel, kKeyLockLevel, kApplyLevel}) {
+    for (const uint32_t home :
+         {kLoanLevel, kHoldLevel, kPriceLevel, kClockLevel, kKeyLockLevel, kApplyLevel}) {
       Start(lender, home);
       EXPECT_EQ(InRound("RENAME {h}due {a}new"), "+OK\r\n") << lender << " to " << home;
       EXPECT_EQ(InRound("EVAL return(redis.call('pttl',KEYS[2])) 2 {h}k {a}new"), ":10\r\n");
@@ -62,8 +64,8 @@ TEST_F(HoldRoundTest, TheHomesLevelDecidesWhichCommandsExist) {
 }
 
 TEST_F(HoldRoundTest, BorrowedKeysAreHeld) {
-  for (const uint32_t lender : {kHoldLevel, kPriceLevel}) {
-    for (const uint32_t home : {kHoldLevel, kPriceLevel}) {
+  for (const uint32_t lender : {kHoldLevel, kPriceLevel, kKeyLockLevel, kApplyLevel}) {
+    for (const uint32_t home : {kHoldLevel, kPriceLevel, kKeyLockLevel, kApplyLevel}) {
       Start(lender, home);
       for (LoanGroup* group : {&*lender_, &*runner_}) group->Run("kdb.sethold for 60");
       Pass(100);
@@ -77,7 +79,7 @@ TEST_F(HoldRoundTest, BorrowedKeysAreHeld) {
 }
 
 TEST_F(HoldRoundTest, AHomeOfLevel10RefusesALenderThatHolds) {
-  for (const uint32_t lender : {kHoldLevel, kPriceLevel}) {
+  for (const uint32_t lender : {kHoldLevel, kPriceLevel, kKeyLockLevel, kApplyLevel}) {
     Start(lender, kLoanLevel);
     lender_->Run("kdb.sethold for 60");
     Pass(100);

@@ -8,6 +8,7 @@
 #include "pkg/exec/keyspace/encoding.h"
 #include "pkg/exec/keyspace/expiry_bounds.h"
 #include "pkg/kv/slots.h"
+#include "pkg/shard/feature_versions.h"
 #include "pkg/wire/import.h"
 #include "pkg/wire/loan.h"
 
@@ -16,10 +17,12 @@ namespace kdb::kv {
 // Returns the level that last changed the format of a slot's records, as of an apply level with
 // loans. Groups with the same one can share a round.
 constexpr uint32_t RecordLevel(uint32_t apply_level) {
-  constexpr uint32_t kNewestWithSameRecords = 14;
+  constexpr uint32_t kNewestWithSameRecords = 15;
   return apply_level >= kHoldLevel && apply_level <= kNewestWithSameRecords ? kLoanLevel
                                                                             : apply_level;
 }
+static_assert(RecordLevel(shard::kFinalized.groups) == kLoanLevel,
+              "raise kNewestWithSameRecords, or groups cannot share rounds during a finalization");
 
 // Whether the key belongs to a slot's data, and has the length of its kind.
 bool IsRecordKey(std::string_view key);

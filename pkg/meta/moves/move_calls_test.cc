@@ -216,8 +216,7 @@ TEST_F(MoveCallsTest, SlotsMoveOnlyAfterTheLastMetaServerIsUpgraded) {
   EXPECT_THAT(Catalog().retired(), IsEmpty());
 
   cluster_->process(2).Upgrade(kApplyLevel);
-  Eventually("the raise",
-             [&] { return Catalog().apply_level() == shard::kBeforeFinalization.meta; });
+  Eventually("the raise", [&] { return Catalog().apply_level() == shard::kRelease08.meta; });
   EXPECT_EQ(Move(2, {3}), absl::OkStatus());
   EXPECT_THAT(meta().ListMoves(kPatience)->catalog().retired(), ElementsAre(3));
 }

@@ -27,6 +27,7 @@ UpgradeStatus UpgradeStatusOf(UpgradeStatus::State state, std::string text) {
   UpgradeStatus status;
   status.set_state(state);
   status.set_text(std::move(text));
+  status.set_target_level(shard::kFinalized.meta);
   return status;
 }
 
@@ -53,13 +54,9 @@ std::vector<SurveyedMember> MembersToSurvey(const catalog::Catalog& catalog) {
   return members;
 }
 
-bool SupportsFinalized(uint64_t gid, const shardpb::StatusReply& server) {
-  return server.known_apply_level() >=
-         (gid == 0 ? shard::kFinalized.meta : shard::kFinalized.groups);
-}
-
 std::optional<UpgradeStatus> ObstacleAt(const SurveyedMember& asked,
-                                        const absl::StatusOr<shardpb::StatusReply>& reply) {
+                                        const absl::StatusOr<shardpb::StatusReply>& reply,
+                                        const shard::FeatureVersions& release) {
   const auto obstacle = [&asked](UpgradeStatus::State state, std::string_view what) {
     return UpgradeStatusOf(state,
                            fmt::format("member {} of {} ({}) {}", asked.member->id(),
@@ -72,7 +69,7 @@ std::optional<UpgradeStatus> ObstacleAt(const SurveyedMember& asked,
   if (reply->role() == "quarantined") return obstacle(UpgradeStatus::SERVER_DOWN, "is quarantined");
   if (reply->role() == "passive") return obstacle(UpgradeStatus::SERVER_DOWN, "has not started");
   if (reply->role() == "abandoned") return obstacle(UpgradeStatus::SERVER_DOWN, "is fenced");
-  if (SupportsFinalized(asked.gid, *reply)) return std::nullopt;
+  if (shard::Supports(asked.gid, reply->known_apply_level(), release)) return std::nullopt;
   return obstacle(UpgradeStatus::OLD_SERVER, "runs an older release");
 }
 
@@ -92,15 +89,16 @@ UpgradeStatus FinalizedStatus(const std::vector<metapb::GroupUsage>& groups) {
 absl::Status CheckMayJoin(rpc::AdminCalls& admin, const catalog::Catalog& catalog, uint64_t gid,
                           const std::vector<std::string>& addresses) {
   constexpr std::chrono::milliseconds kTimeout{500};
-  if (!shard::IsFinalized(catalog.apply_level())) return absl::OkStatus();
+  const shard::FeatureVersions needed = shard::ReleaseAtMeta(catalog.apply_level());
+  // Servers before 0.9.0 do not report what they support.
+  if (needed.meta < shard::kRelease09.meta) return absl::OkStatus();
   const auto replies = admin.Status(addresses, kTimeout);
   for (size_t i = 0; i < addresses.size(); ++i) {
-    static_assert(shard::kFinalized.groups == 14, "only older releases name no apply level");
-    if (!replies[i].ok() || replies[i]->version().empty() || replies[i]->known_apply_level() > 0)
-      continue;
+    if (!replies[i].ok() || replies[i]->version().empty()) continue;
+    if (shard::Supports(gid, replies[i]->known_apply_level(), needed)) continue;
     return absl::FailedPreconditionError(fmt::format(
         "{} runs release {}, and a member of {} needs {} or later: upgrade that server first",
-        addresses[i], replies[i]->version(), shard::GroupName(gid), shard::kFinalized.release));
+        addresses[i], replies[i]->version(), shard::GroupName(gid), needed.release));
   }
   return absl::OkStatus();
 }
@@ -135,7 +133,8 @@ bool Finalizer::IsSurveyDue(const catalog::Catalog& catalog) const {
   return !shard::IsFinalized(catalog.apply_level()) && clock_.Now() >= next_survey_;
 }
 
-Finalizer::Survey Finalizer::AskMembers(const catalog::Catalog& catalog) {
+Finalizer::Survey Finalizer::AskMembers(const catalog::Catalog& catalog,
+                                        const shard::FeatureVersions& release) {
   const std::vector<SurveyedMember> members = MembersToSurvey(catalog);
   std::vector<std::string> addresses;
   addresses.reserve(members.size());
@@ -146,13 +145,19 @@ Finalizer::Survey Finalizer::AskMembers(const catalog::Catalog& catalog) {
   int obstacles = 0;
   for (size_t i = 0; i < members.size(); ++i) {
     if (!replies[i].ok() && KDB_MUTANT(finalize_despite_silent_member)) continue;
-    std::optional<UpgradeStatus> obstacle = ObstacleAt(members[i], replies[i]);
+    std::optional<UpgradeStatus> obstacle = ObstacleAt(members[i], replies[i], release);
+    const bool is_up = !obstacle || obstacle->state() == UpgradeStatus::OLD_SERVER;
+    if (members[i].gid == 0) {
+      const auto supported = shard::ReleaseAtMeta(is_up ? replies[i]->known_apply_level() : 0);
+      if (supported.meta < survey.of_meta_servers.meta) survey.of_meta_servers = supported;
+    } else if (is_up) {
+      survey.of_groups =
+          shard::Newer(survey.of_groups, shard::ReleaseAtGroups(replies[i]->apply_level()));
+    }
     if (!obstacle) {
       survey.wait_ms = std::max(survey.wait_ms, replies[i]->finalize_after_ms());
-      survey.group_is_ahead |= replies[i]->apply_level() >= shard::kFinalized.groups;
       continue;
     }
-    if (members[i].gid == 0) survey.meta_is_ready = false;
     if (++obstacles == 1) survey.obstacle = std::move(obstacle);
   }
   if (obstacles > 1) {
@@ -163,7 +168,7 @@ Finalizer::Survey Finalizer::AskMembers(const catalog::Catalog& catalog) {
 }
 
 Finalizer::Survey Finalizer::AskAll(const catalog::Catalog& catalog, uint64_t term) {
-  Survey survey = AskMembers(catalog);
+  Survey survey = AskMembers(catalog, shard::kFinalized);
   if (survey.obstacle) return survey;
   if (const std::optional<std::string> host = proxies_.HostBelow(shard::kFinalized.groups)) {
     survey.obstacle = UpgradeStatusOf(
@@ -175,7 +180,8 @@ Finalizer::Survey Finalizer::AskAll(const catalog::Catalog& catalog, uint64_t te
   return survey;
 }
 
-bool Finalizer::Step(const catalog::Catalog& catalog, uint64_t term) {
+std::optional<shard::FeatureVersions> Finalizer::Step(const catalog::Catalog& catalog,
+                                                      uint64_t term) {
   const SteadyTime start = clock_.Now();
   Survey survey = AskAll(catalog, term);
   // One lost answer must not restart the wait, or a large cluster would never be finalized.
@@ -195,8 +201,12 @@ bool Finalizer::Step(const catalog::Catalog& catalog, uint64_t term) {
   } else if (!ready_since_) {
     ready_since_ = now;
   }
-  if (survey.group_is_ahead) return survey.meta_is_ready;
-  return ready_since_ && LeftMsLocked() == 0;
+  if (ready_since_ && LeftMsLocked() == 0) return shard::kFinalized;
+  // A shard group is ahead if meta was recovered from a stale catalog. Meta rises to that group's
+  // release, and no further.
+  const bool ahead = survey.of_groups.meta > shard::ReleaseAtMeta(catalog.apply_level()).meta;
+  if (ahead && survey.of_meta_servers.meta >= survey.of_groups.meta) return survey.of_groups;
+  return std::nullopt;
 }
 
 uint64_t Finalizer::LeftMsLocked() const {
@@ -219,15 +229,16 @@ absl::Status Finalizer::CheckReady(const catalog::Catalog& catalog, uint64_t ter
   }
 }
 
-absl::Status Finalizer::CheckMetaServers(const catalog::Catalog& catalog) {
-  const std::optional<UpgradeStatus> obstacle = AskMembers(catalog).obstacle;
+absl::Status Finalizer::CheckMetaServers(const catalog::Catalog& catalog,
+                                         const shard::FeatureVersions& release) {
+  const std::optional<UpgradeStatus> obstacle = AskMembers(catalog, release).obstacle;
   if (!obstacle) return absl::OkStatus();
   if (obstacle->state() != UpgradeStatus::OLD_SERVER)
     return absl::UnavailableError(obstacle->text());
   return absl::FailedPreconditionError(
       fmt::format("the cluster needs release {} or later, but {}. Upgrade the new meta servers, "
                   "and repeat the command",
-                  shard::kFinalized.release, obstacle->text()));
+                  release.release, obstacle->text()));
 }
 
 UpgradeStatus Finalizer::Status(const catalog::Catalog& catalog,

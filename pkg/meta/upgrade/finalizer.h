@@ -15,6 +15,7 @@
 #include "pkg/obs/log.h"
 #include "pkg/obs/metrics.h"
 #include "pkg/rpc/admin_calls.h"
+#include "pkg/shard/feature_versions.h"
 #include "proto/meta.pb.h"
 
 namespace kdb::meta {
@@ -28,7 +29,7 @@ struct FinalizerOptions {
   std::optional<std::chrono::milliseconds> after = std::chrono::hours(1);
 };
 
-// FAILED_PRECONDITION if a server that is to join group `gid` is too old for a finalized cluster.
+// FAILED_PRECONDITION if a server that is to join group `gid` is too old for the cluster's data.
 // A silent server passes, because the join itself reports that server.
 absl::Status CheckMayJoin(rpc::AdminCalls& admin, const catalog::Catalog& catalog, uint64_t gid,
                           const std::vector<std::string>& addresses);
@@ -48,12 +49,13 @@ class Finalizer {
   bool IsSurveyDue(const catalog::Catalog& catalog) const;
 
   // These three ask all members, and block until those answer or kAnswerWithin has passed.
-  // Returns whether the upgrade is to be finalized now.
-  bool Step(const catalog::Catalog& catalog, uint64_t term);
+  // Returns the versions that the cluster is to be raised to now, if any.
+  std::optional<shard::FeatureVersions> Step(const catalog::Catalog& catalog, uint64_t term);
   // OK if only the wait is left. Errors as FinalizeUpgrade in proto/meta.proto.
   absl::Status CheckReady(const catalog::Catalog& catalog, uint64_t term);
-  // For a catalog without groups: OK if all meta servers are up and new.
-  absl::Status CheckMetaServers(const catalog::Catalog& catalog);
+  // For a catalog without groups: OK if all meta servers are up, and support `release`.
+  absl::Status CheckMetaServers(const catalog::Catalog& catalog,
+                                const shard::FeatureVersions& release);
 
   metapb::UpgradeStatus Status(const catalog::Catalog& catalog,
                                const std::vector<metapb::GroupUsage>& groups) const;
@@ -63,12 +65,14 @@ class Finalizer {
  private:
   struct Survey {
     std::optional<metapb::UpgradeStatus> obstacle;
-    // A shard group has the new version, so meta was recovered from a stale catalog.
-    bool group_is_ahead = false;
-    bool meta_is_ready = true;
+    // The newest versions that a shard group has in force.
+    shard::FeatureVersions of_groups = shard::kRelease08;
+    // The newest versions that all meta servers are known to support.
+    shard::FeatureVersions of_meta_servers = shard::kFinalized;
     uint64_t wait_ms = 0;
   };
-  Survey AskMembers(const catalog::Catalog& catalog);
+  // A member that does not support `release` is an obstacle.
+  Survey AskMembers(const catalog::Catalog& catalog, const shard::FeatureVersions& release);
   Survey AskAll(const catalog::Catalog& catalog, uint64_t term);
   uint64_t LeftMsLocked() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 

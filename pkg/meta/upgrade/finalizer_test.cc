@@ -58,7 +58,7 @@ class FinalizerTest : public ::testing::Test {
  protected:
   explicit FinalizerTest(const FinalizerOptions& options = {})
       : finalizer_(options, proxies_, servers_, clock_, obs::NullLogger(), metrics_) {
-    catalog_.set_apply_level(shard::kBeforeFinalization.meta);
+    catalog_.set_apply_level(shard::kRelease08.meta);
     Add(*catalog_.mutable_meta(), "meta:1");
     catalog::Group& group = *catalog_.add_groups();
     group.set_gid(1);
@@ -91,9 +91,10 @@ class FinalizerTest : public ::testing::Test {
     report.set_known_apply_level(level);
     EXPECT_EQ(proxies_.Record(report), absl::OkStatus());
   }
-  bool StepAfter(Clock::Duration time) {
+  // Returns the version that meta is to be raised to, or 0.
+  uint32_t StepAfter(Clock::Duration time) {
     loop_.RunFor(time);
-    return finalizer_.Step(catalog_, term_);
+    return finalizer_.Step(catalog_, term_).value_or(shard::FeatureVersions()).meta;
   }
   absl::Status Check() { return finalizer_.CheckReady(catalog_, term_); }
   UpgradeStatus Shown() { return finalizer_.Status(catalog_, {}); }
@@ -117,7 +118,7 @@ TEST_F(FinalizerTest, FinalizesAfterAnHour) {
   EXPECT_FALSE(StepAfter(minutes(59)));
   EXPECT_EQ(Shown().state(), UpgradeStatus::DELAY);
   EXPECT_EQ(Shown().left_ms(), 60'000u);
-  EXPECT_TRUE(StepAfter(minutes(1)));
+  EXPECT_EQ(StepAfter(minutes(1)), shard::kFinalized.meta);
 }
 
 TEST_F(FinalizerTest, AnOldOrSilentMemberRestartsTheHour) {
@@ -134,14 +135,14 @@ TEST_F(FinalizerTest, AnOldOrSilentMemberRestartsTheHour) {
   Start("meta:1");
   EXPECT_FALSE(StepAfter({}));
   EXPECT_FALSE(StepAfter(minutes(59)));
-  EXPECT_TRUE(StepAfter(minutes(1)));
+  EXPECT_EQ(StepAfter(minutes(1)), shard::kFinalized.meta);
 }
 
 TEST_F(FinalizerTest, OneLostAnswerDoesNotRestartTheHour) {
   EXPECT_FALSE(StepAfter({}));
   servers_.loses_next_answer = true;
   EXPECT_FALSE(StepAfter(minutes(59)));
-  EXPECT_TRUE(StepAfter(minutes(1)));
+  EXPECT_EQ(StepAfter(minutes(1)), shard::kFinalized.meta);
 }
 
 TEST_F(FinalizerTest, ANewLeaderFirstHearsTheProxiesAndThenRestartsTheHour) {
@@ -152,7 +153,7 @@ TEST_F(FinalizerTest, ANewLeaderFirstHearsTheProxiesAndThenRestartsTheHour) {
   EXPECT_TRUE(absl::IsUnavailable(Check()));
   EXPECT_FALSE(StepAfter(ProxyReports::kHearAllWithin));
   EXPECT_EQ(Check(), absl::OkStatus());
-  EXPECT_TRUE(StepAfter(minutes(60)));
+  EXPECT_EQ(StepAfter(minutes(60)), shard::kFinalized.meta);
 }
 
 TEST_F(FinalizerTest, ACallAsksAnewAndNamesTheMember) {
@@ -164,7 +165,7 @@ TEST_F(FinalizerTest, ACallAsksAnewAndNamesTheMember) {
   EXPECT_THAT(Check().ToString(), HasSubstr("(kv:1) is down: another data directory"));
   Start("kv:1").set_role("quarantined");
   EXPECT_THAT(Check().ToString(), HasSubstr("(kv:1) is quarantined"));
-  Start("kv:1").set_known_apply_level(shard::kBeforeFinalization.groups);
+  Start("kv:1").set_known_apply_level(shard::kRelease08.groups);
   EXPECT_THAT(Check().ToString(), HasSubstr("(kv:1) runs an older release"));
 }
 
@@ -196,7 +197,31 @@ TEST_F(FinalizerTest, AGroupAtTheNewVersionEndsTheWaitOnceMetaIsNew) {
   Start("meta:1").clear_known_apply_level();
   EXPECT_FALSE(StepAfter({}));
   Start("meta:1");
-  EXPECT_TRUE(StepAfter({}));
+  EXPECT_EQ(StepAfter({}), shard::kFinalized.meta);
+}
+
+TEST_F(FinalizerTest, AClusterOfThePreviousReleaseWaitsLikeAnyOther) {
+  catalog_.set_apply_level(shard::kRelease09.meta);
+  Start("kv:1").set_apply_level(shard::kRelease09.groups);
+  Start("kv:2").set_known_apply_level(shard::kRelease09.groups);
+  EXPECT_FALSE(StepAfter(minutes(60)));
+  EXPECT_EQ(Shown().state(), UpgradeStatus::OLD_SERVER);
+  Start("kv:2");
+  ReportProxy("old", shard::kRelease09.groups);
+  EXPECT_FALSE(StepAfter({}));
+  EXPECT_EQ(Shown().state(), UpgradeStatus::OLD_PROXY);
+  EXPECT_FALSE(StepAfter(minutes(60)));
+  EXPECT_EQ(Shown().target_level(), shard::kFinalized.meta);
+  EXPECT_EQ(StepAfter(minutes(60)), shard::kFinalized.meta);
+}
+
+TEST_F(FinalizerTest, MetaFollowsAGroupThatIsAheadOnlyToThatGroupsRelease) {
+  shardpb::StatusReply& ahead = Start("kv:1");
+  ahead.set_apply_level(shard::kRelease09.groups);
+  ahead.set_known_apply_level(shard::kRelease09.groups);
+  EXPECT_EQ(StepAfter({}), shard::kRelease09.meta);
+  ahead.set_uuid("another");
+  EXPECT_FALSE(StepAfter({}));
 }
 
 TEST_F(FinalizerTest, SurveysEndWithTheFinalizationAndALateGroupIsNamed) {
@@ -209,7 +234,7 @@ TEST_F(FinalizerTest, SurveysEndWithTheFinalizationAndALateGroupIsNamed) {
   EXPECT_EQ(Shown().state(), UpgradeStatus::FINALIZED);
   metapb::GroupUsage late;
   late.set_gid(1);
-  late.set_apply_level(shard::kBeforeFinalization.groups);
+  late.set_apply_level(shard::kRelease08.groups);
   EXPECT_THAT(finalizer_.Status(catalog_, {late}).text(), HasSubstr("group 1 has not reached"));
 }
 
@@ -236,16 +261,23 @@ TEST_F(FinalizerTest, TheLongestWaitOfAllMetaServersCounts) {
   EXPECT_EQ(Shown().state(), UpgradeStatus::MANUAL);
 }
 
-TEST_F(FinalizerTest, AnOldServerMayJoinOnlyBeforeTheFinalization) {
-  Start("kv:3").set_version("0.9.0");
-  shardpb::StatusReply& old = Start("kv:4");
-  old.set_version("0.8.0");
-  old.clear_known_apply_level();
-  EXPECT_EQ(CheckMayJoin(servers_, catalog_, 2, {"kv:3", "kv:4"}), absl::OkStatus());
-  catalog_.set_apply_level(shard::kFinalized.meta);
-  EXPECT_EQ(CheckMayJoin(servers_, catalog_, 2, {"kv:3", "silent:1"}), absl::OkStatus());
+TEST_F(FinalizerTest, AServerMayJoinWhileItsReleaseReadsTheData) {
+  Start("kv:3").set_version("0.10.0");
+  shardpb::StatusReply& older = Start("kv:4");
+  older.set_version("0.8.0");
+  older.clear_known_apply_level();
+  shardpb::StatusReply& old = Start("kv:5");
+  old.set_version("0.9.0");
+  old.set_known_apply_level(shard::kRelease09.groups);
+  EXPECT_EQ(CheckMayJoin(servers_, catalog_, 2, {"kv:3", "kv:4", "kv:5"}), absl::OkStatus());
+  catalog_.set_apply_level(shard::kRelease09.meta);
+  EXPECT_EQ(CheckMayJoin(servers_, catalog_, 2, {"kv:3", "kv:5"}), absl::OkStatus());
   EXPECT_THAT(CheckMayJoin(servers_, catalog_, 2, {"kv:3", "kv:4"}).ToString(),
               HasSubstr("kv:4 runs release 0.8.0, and a member of group 2 needs 0.9.0"));
+  catalog_.set_apply_level(shard::kFinalized.meta);
+  EXPECT_EQ(CheckMayJoin(servers_, catalog_, 2, {"kv:3", "silent:1"}), absl::OkStatus());
+  EXPECT_THAT(CheckMayJoin(servers_, catalog_, 2, {"kv:3", "kv:5"}).ToString(),
+              HasSubstr("kv:5 runs release 0.9.0, and a member of group 2 needs 0.10.0"));
 }
 
 class ManualFinalizerTest : public FinalizerTest {

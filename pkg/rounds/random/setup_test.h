@@ -62,12 +62,13 @@ struct RunSetup {
  private:
   void DrawCluster(Random& random) {
     const uint64_t age = random.Uniform(8);
-    constexpr uint32_t kOld = shard::kBeforeFinalization.groups, kNew = kv::kApplyLevel;
-    constexpr uint32_t kLevels[] = {kPriceLevel, kOld, kOld, kNew, kOld, kNew, kNew, kNew};
+    constexpr uint32_t kOld = shard::kRelease08.groups, kNew = kv::kApplyLevel;
+    constexpr uint32_t kPrevious = shard::kPreviousRelease.groups;
+    constexpr uint32_t kLevels[] = {kPriceLevel, kOld, kOld, kNew, kOld, kNew, kPrevious, kNew};
     cluster.levels.assign(trouble.groups, kLevels[age]);
     if (age == 1) cluster.levels[random.Uniform(trouble.groups)] = kPriceLevel;
     // One group is the first to rise after a finalization, or the last.
-    if (age == 4) cluster.levels[seed % trouble.groups] = kNew;
+    if (age == 4 || age == 6) cluster.levels[seed % trouble.groups] = kNew;
     if (age == 5) cluster.levels[seed % trouble.groups] = kOld;
     workload.walks = age > 1;
     if (trouble.large_values) cluster.rules.limits = Hauler::kLimits;

@@ -73,7 +73,11 @@ TEST(DeterminismTest, ColdWarmAndReplayedReplicasAgree) {
 }
 
 TEST(DeterminismTest, UnfinalizedReplicasAgree) {
-  CompareReplicas(testing::SeedsToRun(2), shard::kBeforeFinalization.groups);
+  CompareReplicas(testing::SeedsToRun(2), shard::kRelease08.groups);
+}
+
+TEST(DeterminismTest, ReplicasAtThePreviousReleasesVersionAgree) {
+  CompareReplicas(testing::SeedsToRun(1), shard::kPreviousRelease.groups);
 }
 
 // A leader of release 0.3.0 writes such a log. This shows that the test above can fail, and why

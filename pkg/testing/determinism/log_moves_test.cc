@@ -28,8 +28,8 @@ void LogGenerator::AddMove(uint8_t database) {
 
   ++move_;
   wire::Import import{.move = move_, .attempt = 1, .level = level(), .slots = {slot}};
-  if (level() > shard::kBeforeFinalization.groups && random_.OneIn(2)) {
-    import.level = shard::kBeforeFinalization.groups;
+  if (level() > shard::kRelease08.groups && random_.OneIn(2)) {
+    import.level = shard::ReleaseAtGroups(level() - 1).groups;
   }
   // The records come back from a source whose log time is a little ahead, or behind.
   if (level() >= kClockLevel && !random_.OneIn(4)) {

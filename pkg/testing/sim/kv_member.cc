@@ -65,7 +65,7 @@ absl::StatusOr<std::unique_ptr<member::Replica>> KvMember::StartReplica(
   options.raft = raft;
   options.raft.log_cache_bytes = own_.replica.raft.log_cache_bytes;
   options.raft.lease_reads =
-      own_.replica.raft.lease_reads && services_.apply_level >= shard::kBeforeFinalization.groups;
+      own_.replica.raft.lease_reads && services_.apply_level >= shard::kRelease08.groups;
   // These options decide results, and a restore replays the log with those of real servers.
   if (world().scenario.backups || world().scenario.rescue) options.shard.rules = {};
   options.shard.local.known_apply_level = services_.apply_level;
@@ -115,8 +115,8 @@ void KvMember::TellReplica(const catalog::Catalog& catalog) {
   replica_->FollowCatalog(bare);
 }
 
-void KvMember::NoteFinalized() {
-  if (!shard::IsFinalized(catalog_.Get().apply_level())) replica_->NoteFinalized();
+void KvMember::NoteMetaLevel(uint32_t level) {
+  if (level > catalog_.Get().apply_level()) replica_->NoteMetaLevel(level);
 }
 
 void KvMember::StartGossip() {

@@ -31,8 +31,8 @@ class KvMember final : public SimMember {
   SignalBroker& signals() { return signals_.value(); }
   // The member's role or term has changed.
   void OnLeadership();
-  // A call from meta says that the upgrade is finalized.
-  void NoteFinalized();
+  // A call from meta names meta's feature version.
+  void NoteMetaLevel(uint32_t level);
   void BreakMoverLinks(const std::string& why) { links_.Break(why); }
   absl::StatusOr<std::optional<catalog::Catalog>> NewerCatalog(uint64_t version) override;
 

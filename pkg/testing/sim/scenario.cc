@@ -140,6 +140,8 @@ Scenario Scenario::FromSeed(uint64_t seed) {
   if (seed > 1500) DrawOrder(random, s);
   s.cold = seed > 1500 && random.OneIn(3);
   s.rollbacks = random.OneIn(6) && seed > 2000;
+  // The seed's second bit decides, so that the draws after this one stay as they are.
+  if (seed / 2 % 2 == 1) s.previous_level = shard::kRelease09.groups;
   if (random.OneIn(2)) s.finalize_after = OneOf(random, {seconds(0), seconds(3)});
   s.mover.catch_up_bytes = OneOf<size_t>(random, {20, 200, 2 << 20});
   s.mover.precious_bytes = OneOf<size_t>(random, {0, 8 << 20});

@@ -17,6 +17,7 @@
 #include "pkg/routing/router.h"
 #include "pkg/server/kv_replica.h"
 #include "pkg/server/moves/move_source.h"
+#include "pkg/shard/feature_versions.h"
 #include "pkg/testing/sim/gray/options.h"
 #include "pkg/testing/sim/sim_disk.h"
 #include "pkg/testing/sim_network.h"
@@ -138,6 +139,8 @@ struct Scenario {
   // The previous release bootstraps the cluster. Servers are upgraded and rolled back until meta
   // finalizes the upgrade (rollbacks/upgrade.h).
   bool rollbacks = false;
+  uint32_t previous_level =
+      shard::kRelease08.groups;  // the feature version of that release's groups
   std::optional<std::chrono::milliseconds> finalize_after;  // nullopt: only a call finalizes
 
   bool copies = false;  // more clients copy and rename a sorted set in steps (copies/copies.h)

@@ -110,6 +110,7 @@ void VisitSettings(Scenario& s, Visit visit) {
   visit("cold", s.cold);
   visit("clocks-return", s.clocks_return);
   visit("rollbacks", s.rollbacks);
+  visit("previous-level", s.previous_level);
   visit("finalize-after", s.finalize_after);
   VisitRescueSettings(s, visit);
   VisitGraySettings(s, visit);
@@ -257,6 +258,10 @@ absl::Status Check(const Scenario& s) {
   if (s.old_level >= kv::kApplyLevel) {
     return absl::InvalidArgumentError(
         fmt::format("scenario: old-level must be below {}", kv::kApplyLevel));
+  }
+  if (s.previous_level < shard::kRelease08.groups || s.previous_level >= kv::kApplyLevel) {
+    return absl::InvalidArgumentError(fmt::format("scenario: previous-level must be {} to {}",
+                                                  shard::kRelease08.groups, kv::kApplyLevel - 1));
   }
   // The reported time is only as true as the clocks.
   if (s.rescue &&

@@ -4,6 +4,7 @@
 
 #include "pkg/base/outcome.h"
 #include "pkg/rpc/refusals.h"
+#include "pkg/shard/feature_versions.h"
 #include "pkg/testing/sim/server_call.h"
 
 namespace kdb::sim {
@@ -30,7 +31,9 @@ shardpb::StatusReply StatusReplyOf(const SimServer& server) {
     reply.set_role(std::string(member::RoleName(status.role)));
     reply.set_term(status.term);
   }
-  if (server.release() == Release::kPrevious || server.is_old()) return reply;
+  const uint64_t gid = server.identity().kind == datadir::ServerKind::kMeta ? 0 : 1;
+  // Servers before 0.9.0 do not report what they support.
+  if (!shard::Supports(gid, server.KnownLevel(), shard::kRelease09)) return reply;
   reply.set_known_apply_level(server.KnownLevel());
   if (server.kv() != nullptr) reply.set_apply_level(server.kv()->replica().apply_level());
   return reply;
@@ -117,7 +120,7 @@ absl::Status SimAdmin::OwnSlots(const std::string& address, const shardpb::OwnSl
     if (birth.cluster_id() != request.cluster_id() || birth.gid() != request.gid()) {
       return answer(absl::FailedPreconditionError("this is a member of another group"));
     }
-    if (request.finalized()) server.kv()->NoteFinalized();
+    server.kv()->NoteMetaLevel(request.meta_level());
     server.kv()->replica().OwnSlots(ToOwnSlots(request), [answer](const absl::Status& status) {
       if (!status.ok()) return answer(status);
       answer(shardpb::OwnSlotsReply());

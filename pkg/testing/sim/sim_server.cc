@@ -130,8 +130,9 @@ MemberServices SimServer::Services() {
 
 uint32_t SimServer::KnownLevel() const {
   if (is_old()) return world_.scenario.old_level;
-  const shard::FeatureVersions& known =
-      release_ == Release::kPrevious ? shard::kBeforeFinalization : shard::kFinalized;
+  const shard::FeatureVersions known = release_ == Release::kPrevious
+                                           ? shard::ReleaseAtGroups(world_.scenario.previous_level)
+                                           : shard::kFinalized;
   return kind_ == datadir::ServerKind::kMeta ? known.meta : known.groups;
 }
 

@@ -81,10 +81,13 @@ void Upgrade::CheckVersions() {
     if (!allowed) blame("meta", world_.catalog.apply_level());
     return;
   }
+  if (world_.catalog.apply_level() > shard::ReleaseAtGroups(world_.scenario.previous_level).meta) {
+    blame("meta", world_.catalog.apply_level());
+  }
   for (const SimServer* server : cluster_.servers()) {
     if (server->kv() == nullptr) continue;
     const uint32_t version = server->kv()->replica().apply_level();
-    if (version > shard::kBeforeFinalization.groups) blame(server->name(), version);
+    if (version > world_.scenario.previous_level) blame(server->name(), version);
   }
 }
 
@@ -102,7 +105,7 @@ void Upgrade::ReportProxies() {
     report.set_proxy(proxy->name());
     report.set_runs_rounds(true);
     const bool old = Holds(Obstacle::kOldProxy) && proxy == cluster_.proxies().back();
-    if (!old) report.set_known_apply_level(kv::kApplyLevel);
+    report.set_known_apply_level(old ? world_.scenario.previous_level : kv::kApplyLevel);
     // The next report follows soon, so the outcome does not matter.
     CallMeta(
         world_, proxy->endpoint(), world_.meta_seeds,
@@ -117,7 +120,11 @@ void Upgrade::ReportProxies() {
 void Upgrade::CallFinalize() {
   CallMeta(
       world_, kDesk, world_.meta_seeds,
-      [](auto& meta, SteadyTime deadline) { return meta.FinalizeUpgrade({}, deadline); },
+      [](auto& meta, SteadyTime deadline) {
+        metapb::FinalizeUpgradeRequest request;
+        request.set_target_level(shard::kFinalized.meta);
+        return meta.FinalizeUpgrade(request, deadline);
+      },
       [this](const absl::Status& status) {
         if (MayRepeat(status)) return;
         world_.trace.Note("upgrade", "finalize: {}", status.ToString());
