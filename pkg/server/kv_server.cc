@@ -41,6 +41,14 @@ void LowerPriority(const obs::Logger& logger) {
   }
 }
 
+// On a busy machine, a thread of low priority waits long for a processor. Ending such threads one
+// by one would add up those waits.
+void EndTogether(std::vector<std::unique_ptr<Executor>> threads) {
+  std::vector<std::jthread> joiners;
+  joiners.reserve(threads.size());
+  for (auto& thread : threads) joiners.emplace_back([&thread] { thread.reset(); });
+}
+
 std::vector<Executor*> Borrowed(const std::vector<std::unique_ptr<Executor>>& threads) {
   std::vector<Executor*> borrowed;
   borrowed.reserve(threads.size());
@@ -119,6 +127,8 @@ KvServer::~KvServer() {
   urgent_reports_.Close();
   log.End();
   Stop();
+  log.Step("the prefetch threads");
+  EndTogether(std::move(prefetch_threads_));
 }
 
 absl::StatusOr<std::unique_ptr<storage::Engine>> KvServer::OpenEngine(const std::string& dir) {
