@@ -8,7 +8,7 @@ import subprocess
 import tarfile
 
 from e2e.harness import instrumented, play_all, run
-from e2e.harness.cluster import SHARED_DISK, SMALL_SEGMENTS, Failure, die_with_parent, free_ports, http, wait_for
+from e2e.harness.cluster import SHARED_DISK, SMALL_SEGMENTS, Failure, die_with_parent, free_ports, http, until_success, wait_for
 from e2e.harness.redis_client import Client
 from e2e.releases.sharing import check_sharing
 from e2e.releases.stored import HALVES, check_stored, compare, connect, slots_by_group
@@ -73,18 +73,8 @@ class Servers:
     def output(self, *args):
         """Repeats kdbctl until a leader answers."""
         argv = [self.build / "bin" / "kdbctl", "--meta", self.addresses["meta"], *args]
-        last = None
-
-        def done():
-            nonlocal last
-            last = subprocess.run(argv, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
-            return last.returncode == 0
-
-        try:
-            wait_for("an answer", done, 30, step=0.1)
-        except Failure as e:
-            raise Failure(f"kdbctl {' '.join(args)}: {e}, but {last.stderr.strip()}") from None
-        return last.stdout
+        return until_success(f"kdbctl {' '.join(args)}",
+                             lambda: subprocess.run(argv, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False), 30)
 
 
 def tell_address(servers, kind, member):

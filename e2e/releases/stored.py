@@ -9,6 +9,7 @@ from e2e.harness import instrumented
 from e2e.harness.backups import keys_of, run_all
 from e2e.harness.cluster import Failure, wait_for
 from e2e.harness.redis_client import Client, ErrorReply
+from e2e.harness.two_groups import config_get
 from e2e.releases.contents import SCRIPTS, TYPES_DATABASE, collections, flushed, script, unflushed
 
 # Keys all over the slots, so that every group of a small cluster gets some.
@@ -67,7 +68,7 @@ def run_script(client, sha, key):
 
 
 def read_events_setting(client):
-    return client.run("CONFIG", "GET", "notify-keyspace-events")[1].decode()
+    return config_get(client, "notify-keyspace-events")[1].decode()
 
 
 def read_stored(port, filler_keys):

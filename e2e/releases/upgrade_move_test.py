@@ -13,7 +13,7 @@ import time
 
 from e2e.faults import upgrade_test
 from e2e.harness import Load, run
-from e2e.harness.cluster import Cluster, Failure, wait_for
+from e2e.harness.cluster import Cluster, Failure, NotYet, wait_for
 from e2e.releases.contents import JOURNAL_KEYS, filler, flushed, journal_block, unflushed
 from e2e.releases.stored import check_stored, compare, connect, read_stored, slots_by_group, write
 
@@ -32,20 +32,16 @@ def slots(cluster):
 
 def check_refused(test, cluster, when):
     before = slots(cluster)
-    said = ""
 
     def refused():
-        nonlocal said
         reply = cluster.ctl("rebalance", "--no-wait")
         if reply.returncode == 0:
             raise Failure(f"{when}, a rebalance was accepted: {reply.stdout.strip()}")
-        said = reply.stderr.strip()
-        return "release" in said and "upgrade" in said  # just after a restart, there may be other reasons
+        if "release" not in reply.stderr or "upgrade" not in reply.stderr:  # just after a restart, there may be other reasons
+            raise NotYet(reply.stderr.strip())
+        return True
 
-    try:
-        wait_for("a refusal that asks for the upgrade", refused, 20, step=0.2)
-    except Failure as e:
-        raise Failure(f"{when}: {e}; last refusal: {said}") from None
+    wait_for(f"{when}, a refusal that asks for the upgrade", refused, 20, step=0.2)
     if cluster.ctl("shard", "move", "2", "0-9", "--no-wait").returncode == 0:
         raise Failure(f"{when}, a move was accepted")
     compare(f"{when}, the slots", slots(cluster), before)

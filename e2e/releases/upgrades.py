@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from e2e.harness import Test, instrumented
-from e2e.harness.cluster import Failure, metric, wait_for
+from e2e.harness.cluster import NotYet, metric, wait_for
 from e2e.harness.deployment import Deployment, Server, addresses
 from e2e.harness.standalone import Standalone
 from e2e.harness.two_groups import expect
@@ -54,10 +54,12 @@ class Upgrade:
         return {metric(admin, "kdb_apply_level") for admin in self.kv_admins}
 
     def await_status(self, **wanted: Any) -> dict[str, Any]:
-        try:
-            return dict(wait_for(f"the status {wanted}", lambda: wanted.items() <= (now := self.status()).items() and now, 90, step=0.5))
-        except Failure as error:
-            raise Failure(f"{error}; the status is {self.status()}") from None
+        def reached() -> dict[str, Any]:
+            if not wanted.items() <= (now := self.status()).items():
+                raise NotYet(f"the status is {now}")
+            return now
+
+        return dict(wait_for(f"the status {wanted}", reached, 90, step=0.5))
 
     def _await_metrics(self, version: int) -> None:
         wait_for(f"feature version {version} at all members", lambda: self.versions() == {version}, 60, step=0.2)

@@ -233,7 +233,10 @@ func (s *Server) get(path string) (int, string) {
 		return 0, err.Error()
 	}
 	defer reply.Body.Close()
-	body, _ := io.ReadAll(reply.Body)
+	body, err := io.ReadAll(reply.Body)
+	if err != nil {
+		return 0, err.Error()
+	}
 	return reply.StatusCode, string(body)
 }
 
