@@ -227,10 +227,13 @@ tsan: test-limits deps quick-test-deps  ## unit and simulation tests, and the pr
 
 sanitize-changed: deps quick-test-deps  ## unit tests of the packages that changed after SINCE (HEAD), under ASan, UBSan and TSan; limits: SANITIZE_PACKAGES, SANITIZE_SECONDS
 	@$(NO_ASLR) scripts/sanitize_changed.py $(or $(SINCE),HEAD) -j $(JOBS) --packages $(SANITIZE_PACKAGES) --seconds $(SANITIZE_SECONDS) \
-	  --lsan-options '$(LSAN)' --library-tests '$(LIBRARY_TESTS)'
+	  --lsan-options '$(LSAN)' --library-tests '$(LIBRARY_TESTS)' $(SANITIZE)
 
-fuzz: deps  ## every fuzz target for FUZZ_SECONDS (60) seconds each; KEEP=1 keeps what covers more for all later runs
+.PHONY: fuzzers
+fuzzers: deps
 	$(call build_preset,fuzz)
+
+fuzz: fuzzers  ## every fuzz target for FUZZ_SECONDS (60) seconds each; KEEP=1 keeps what covers more for all later runs
 	@KEEP=$(KEEP) $(NO_ASLR) scripts/fuzz.sh build/fuzz $(FUZZ_SECONDS) $(JOBS) pkg/testing/fuzz/corpus
 
 ##@ Long runs

@@ -131,6 +131,7 @@ def main() -> int:
     parser.add_argument("-j", default=str(os.cpu_count()), help="how many jobs at once")
     parser.add_argument("--packages", type=int, default=0, help="test at most this many packages; 0: no limit")
     parser.add_argument("--seconds", type=int, default=0, help="stop after this time; 0: no limit")
+    parser.add_argument("--build-only", action="store_true", help="build the first three packages, and run no test")
     parser.add_argument("--lsan-options", required=True, help="LSAN_OPTIONS of all tests")
     parser.add_argument("--library-tests", required=True, help="a pattern for the tests that use gRPC or RocksDB")
     args = parser.parse_args()
@@ -144,6 +145,8 @@ def main() -> int:
         code, output = compile_tests(package, "fuzz", args.j, None)
         if code:
             sys.exit(f"sanitize: the build failed\n{output}")
+    if args.build_only:
+        return 0
     end = time.monotonic() + args.seconds if args.seconds else None
     failures, runs = 0, plan(chosen)
     while runs and not (end and time.monotonic() >= end):
