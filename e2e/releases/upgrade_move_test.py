@@ -39,9 +39,9 @@ def check_refused(test, cluster, when):
             raise Failure(f"{when}, a rebalance was accepted: {reply.stdout.strip()}")
         if "release" not in reply.stderr or "upgrade" not in reply.stderr:  # just after a restart, there may be other reasons
             raise NotYet(reply.stderr.strip())
-        return True
+        return reply.stderr.strip()
 
-    wait_for(f"{when}, a refusal that asks for the upgrade", refused, 20, step=0.2)
+    said = wait_for(f"{when}, a refusal that asks for the upgrade", refused, 20, step=0.2)
     if cluster.ctl("shard", "move", "2", "0-9", "--no-wait").returncode == 0:
         raise Failure(f"{when}, a move was accepted")
     compare(f"{when}, the slots", slots(cluster), before)
