@@ -1,11 +1,13 @@
 """Sidekiq, BullMQ and Celery move from Redis by the steps of docs/migrate.md, while their workers hold long jobs.
 
-Each job begins once and ends once, with PSYNC and without it.
+Each job begins once and ends once, with PSYNC and without it. Only a job that Celery finished and still left in the source runs again.
 """
 
+import collections
 import functools
 import itertools
 import os
+import re
 import time
 
 from e2e import harness
@@ -24,6 +26,13 @@ LONG_JOB_S = 3
 DIGITS = (queues.PLAIN_DIGIT, 2, 0, 3)
 
 
+def celery_jobs(source):
+    """Returns the jobs in the queues of Celery."""
+    lists = [key for key in source.run("KEYS", "*") if source.run("TYPE", key) == b"+list"]
+    messages = [message for key in lists for message in source.run("LRANGE", key, 0, -1)]
+    return collections.Counter(int(re.search(rb'"argsrepr": "[(\[](\d+)', message)[1]) for message in messages)
+
+
 class Application:
     """Starts a framework's programs at one address after another, with one journal."""
 
@@ -32,6 +41,7 @@ class Application:
         self.journal = Journal(stage.path("journal"))
         self.numbers = (10 * n + digit for n, digit in enumerate(itertools.cycle(DIGITS)))
         self.programs = []
+        self.repeats = collections.Counter()  # finished jobs that the framework has left in the source
 
     def start(self, role, url, job_s=0):
         env = os.environ | self.queue.env | {"PRODUCER_URL": url, "WORKER_URL": url, "JOURNAL": str(self.journal.path), "JOB_S": str(job_s)}
@@ -59,9 +69,21 @@ class Application:
         worker.await_success()
         expect("jobs that the stopped worker left unfinished", self.held(), 0)
 
+    def note_repeats(self, source):
+        """A stopping Celery worker can lose the late acknowledgement of a finished job, and then queues that job again."""
+        if self.name != "Celery":
+            return
+        left = celery_jobs(source)
+        self.repeats = left & self.journal.jobs("ran")
+        expect("the other jobs in the source", sorted((left - self.repeats).elements()), self.journal.waiting())
+        self.stage.test.add(repeats_in_the_source=self.repeats.total())
+
+    def done(self):
+        return not self.journal.jobs("sent") + self.repeats - self.journal.jobs("ran")
+
     def check(self):
         for verb in ("began", "ran"):
-            expect(f"how often the jobs of {self.name} {verb}", self.journal.jobs(verb), self.journal.jobs("sent"))
+            expect(f"how often the jobs of {self.name} {verb}", self.journal.jobs(verb), self.journal.jobs("sent") + self.repeats)
         for program in self.programs:
             expect(f"a complaint in {program.log}", self.queue.complaint.search(program.output()), None)
         self.stage.test.add(jobs=self.journal.count("ran"))
@@ -80,6 +102,7 @@ def migrate(stage, name, kind):
     application.send(producer, 10)
     tool.prepare()
     application.stop_gracefully(worker)
+    application.note_repeats(source)
     application.send(producer, 10)
     tool.switch()
     expect("a scan and a pause", (SCANS in tool.output(), PAUSED in tool.output()), (kind != PSYNC, kind != SHARED))
@@ -90,7 +113,7 @@ def migrate(stage, name, kind):
     producer, worker = application.start("producer", new), application.start("worker", new)
     application.send(producer, 10)
     tool.confirm()
-    application.wait("all jobs", worker, lambda: not application.journal.waiting())
+    application.wait("all jobs", worker, application.done)
     producer.process.stdin.close()
     producer.await_success()
     worker.process.terminate()
