@@ -273,6 +273,11 @@ def target_evicts(stage):
     with limited(stage, "evict-any") as source:
         output = stage.follow(source, *INTO_2, "--switch").ends(STOPPED, "has evicted", f"of {MIB} bytes")
         expect("an invitation to move", MAY_MOVE in output, False)
+    with Database(stage.cluster, 2) as database:
+        # Victims are random, so the cache may have evicted every key that shows the unfinished import.
+        if not database.run("KEYS", "*__kdb-import__*"):
+            stage.follow(source, *INTO_2, "--switch", "--restart").ends(1, "is not empty", "FLUSHDB")
+            database.run("FLUSHDB")
     tool = stage.follow(source, *INTO_2, "--switch", "--restart").prints(MAY_MOVE)
     tool.confirm()
     expect("equal keys", expect_same_contents([source], stage.ours, 0, 2), 3000)
