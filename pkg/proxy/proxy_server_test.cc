@@ -106,6 +106,23 @@ TEST_F(ProxyServerTest, AWatchedKeyThatChangesStopsTheTransaction) {
          "+OK\r\n" + queued + "*2\r\n$1\r\n4\r\n+PONG\r\n");
 }
 
+TEST_F(ProxyServerTest, ARefusedWatchStopsOnlyTheNextTransaction) {
+  Start();
+  Client client(server_->port());
+  const std::string refused = "-ERR wrong number of arguments for 'watch' command\r\n";
+  const std::string ran = "+OK\r\n+QUEUED\r\n*1\r\n+OK\r\n";
+  Expect(client, "SET a 0\r\nWATCH\r\nMULTI\r\nSET a 1\r\nEXEC\r\nGET a",
+         "+OK\r\n" + refused +
+             "+OK\r\n+QUEUED\r\n-EXECABORT Transaction discarded because of previous "
+             "errors.\r\n$1\r\n0\r\n");
+  Expect(client, "MULTI\r\nSET a 2\r\nEXEC", ran);
+  Expect(client, "WATCH\r\nUNWATCH\r\nMULTI\r\nSET a 3\r\nEXEC", refused + "+OK\r\n" + ran);
+  Expect(client, "WATCH\r\nRESET\r\nMULTI\r\nSET a 4\r\nEXEC", refused + "+RESET\r\n" + ran);
+  // The error of another command does not count.
+  Expect(client, "GET\r\nMULTI\r\nSET a 5\r\nEXEC",
+         "-ERR wrong number of arguments for 'get' command\r\n" + ran);
+}
+
 TEST_F(ProxyServerTest, ManyCommandsAndLargeValuesSurviveSmallReads) {
   Start();
   Client client(server_->port());

@@ -206,7 +206,7 @@ bool Session::RunWaiting() {
 
 void Session::Reject(const redis::Command* command, std::string_view error) {
   if (command == nullptr || !Transaction::IsExec(*command)) {
-    transaction_.Fail();
+    if (transaction_.open()) transaction_.Fail();
     return Refuse(command, error);
   }
   transaction_ = {};
@@ -215,7 +215,10 @@ void Session::Reject(const redis::Command* command, std::string_view error) {
 }
 
 void Session::Refuse(const redis::Command* command, std::string_view error) {
-  if (!transaction_.open()) info_.tracking.caching = false;
+  if (!transaction_.open()) {
+    info_.tracking.caching = false;
+    if (command != nullptr && Transaction::IsWatch(*command)) transaction_.Fail();
+  }
   uint64_t number = OpenReply(command);
   NextReplyMode();
   Complete(number, ErrorReply(error));

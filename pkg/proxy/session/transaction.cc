@@ -26,8 +26,7 @@ bool Transaction::Queues(const redis::Command& command) {
 bool Transaction::IsExec(const redis::Command& command) { return command.name == "exec"; }
 
 bool Transaction::NeedsShards(const redis::Command& command, routing::NextCommand& next) const {
-  // Of these commands, only WATCH has keys.
-  if (command.first_key != 0) {
+  if (IsWatch(command)) {
     next.command = &redis::kKdbWatch;
     return !open_;
   }
@@ -51,9 +50,9 @@ std::string_view Transaction::Run(const redis::Command& command) {
 }
 
 void Transaction::Fail() {
-  if (!open_) return;
   failed_ = true;
   FreeCapacity(commands_);
+  watches_ = {};
   bytes_ = 0;
 }
 
@@ -93,15 +92,20 @@ std::string Transaction::Queue(const redis::Command& command, const resp::Args& 
 
 std::string Transaction::Watch(std::vector<std::string> keys, uint8_t database,
                                std::string versions, const routing::Router* router) {
-  if (versions.starts_with('-')) return versions;
+  if (versions.starts_with('-')) {
+    Fail();
+    return versions;
+  }
   const std::optional<resp::Reply> reply = resp::ReadReply(versions);
   if (!reply || reply->elements.size() != keys.size()) {
+    Fail();
     return "-ERR the shard group did not return the versions of the watched keys\r\n";
   }
   for (size_t i = 0; i < keys.size(); ++i) {
     std::pair key(database, std::move(keys[i]));
     if (watches_.contains(key)) continue;
     if (!Fits(kBytesPerWatchedKey + key.second.size())) {
+      Fail();
       return fmt::format("-ERR the watched keys take more than {} MiB; watch fewer keys\r\n",
                          kMaxQueuedBytes >> 20);
     }

@@ -31,13 +31,17 @@ class Transaction {
     return command.is(redis::kControlsTransaction);
   }
   static bool IsExec(const redis::Command& command);
+  // Of these commands, only WATCH has keys.
+  static bool IsWatch(const redis::Command& command) {
+    return Handles(command) && command.first_key != 0;
+  }
   // Whether the command waits for EXEC while a transaction is open.
   static bool Queues(const redis::Command& command);
 
   bool open() const { return open_; }
   // Nothing is kept.
-  bool idle() const { return !open_ && watches_.empty(); }
-  // A command was refused since MULTI: EXEC runs nothing.
+  bool idle() const { return !open_ && !failed_ && watches_.empty(); }
+  // A WATCH has failed, or a command was refused since MULTI: EXEC runs nothing.
   bool failed() const { return failed_; }
   size_t commands() const { return commands_.size(); }
   std::span<const routing::QueuedCommand> queued() const { return commands_; }
@@ -52,9 +56,11 @@ class Transaction {
   std::string_view Run(const redis::Command& command);
   // The encoded reply: QUEUED, or an error.
   std::string Queue(const redis::Command& command, const resp::Args& args, uint8_t selected);
+  // The next EXEC runs nothing, unless UNWATCH or DISCARD comes first.
   void Fail();
   // The encoded reply to WATCH, of which the shard group said `versions` (kdb.watch). A key that is
   // watched already keeps its version. `router`, if not null, tells which groups gave the versions.
+  // An error fails the transaction, because some clients do not read this reply.
   std::string Watch(std::vector<std::string> keys, uint8_t database, std::string versions,
                     const routing::Router* router = nullptr);
 

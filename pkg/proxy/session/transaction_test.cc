@@ -73,6 +73,22 @@ TEST_F(TransactionTest, AnErrorOfTheShardGroupIsTheReplyToWatch) {
   EXPECT_TRUE(transaction_.TakeWatches().empty());
 }
 
+TEST_F(TransactionTest, EveryErrorOfWatchFailsTheNextTransaction) {
+  const std::pair<std::string, std::string> cases[] = {
+      {"a", "-TIMEOUT no leader\r\n"},
+      {"a", "*0\r\n"},
+      {std::string(kMaxQueuedBytes, 'a'), "*1\r\n:1\r\n"}};
+  for (const auto& [key, versions] : cases) {
+    Run("discard");
+    ASSERT_TRUE(transaction_.idle());
+    EXPECT_THAT(transaction_.Watch({key}, 0, versions), StartsWith("-"));
+    EXPECT_FALSE(transaction_.idle());
+    EXPECT_EQ(transaction_.Watch({"b"}, 0, "*1\r\n:1\r\n"), "+OK\r\n");
+    Run("multi");
+    EXPECT_TRUE(transaction_.failed()) << versions;
+  }
+}
+
 TEST_F(TransactionTest, AQueuedSelectChoosesTheDatabaseOfLaterCommands) {
   transaction_.Run(*redis::FindCommand("multi"));
   for (const resp::Args& args :
