@@ -31,7 +31,7 @@ class Transaction {
     return command.is(redis::kControlsTransaction);
   }
   static bool IsExec(const redis::Command& command);
-  // Of these commands, only WATCH has keys.
+  // WATCH is the only one of these commands that has keys.
   static bool IsWatch(const redis::Command& command) {
     return Handles(command) && command.first_key != 0;
   }
