@@ -104,6 +104,19 @@ TEST_F(ProxyServerTest, ACommandOverALimitIsReadToItsEndAndAnswered) {
   EXPECT_EQ(shard_.Value("big"), "");
 }
 
+TEST_F(ProxyServerTest, ACommandOverTheLimitAbortsItsTransaction) {
+  options_.max_bulk_bytes = 1 << 20;
+  Start();
+  Client client(server_->port());
+  std::string commands = "MULTI\r\nSET a 1\r\n*3\r\n$3\r\nSET\r\n$3\r\nbig\r\n$2000000\r\n";
+  client.Send(commands.append(2'000'000, 'v').append("\r\nEXEC\r\n"));
+  EXPECT_EQ(client.ReadLine(), "+OK");
+  EXPECT_EQ(client.ReadLine(), "+QUEUED");
+  EXPECT_TRUE(client.ReadLine().starts_with("-ERR an argument of 2000000 bytes"));
+  EXPECT_EQ(client.ReadLine(), "-EXECABORT Transaction discarded because of previous errors.");
+  EXPECT_EQ(shard_.Value("a"), "");
+}
+
 // Else who writes before it reads learns that the connection is gone, and not of its error.
 TEST_F(ProxyServerTest, AfterAProtocolErrorAClientMayFinishItsRequest) {
   Start();

@@ -58,7 +58,7 @@ bool Session::Run(const resp::Args& args, size_t bytes, Clock::Duration read_at)
 
 void Session::RefuseRequest(std::string_view error, Clock::Duration read_at) {
   read_at_ = read_at;
-  Refuse(nullptr, error);
+  Reject(nullptr, error);
 }
 
 bool Session::ready() const {
