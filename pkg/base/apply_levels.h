@@ -54,5 +54,13 @@ inline constexpr uint32_t kPatternLevel = 14;
 inline constexpr uint32_t kDrainLevel = 14;
 // Caches choose random victims by their policy, and a group with all slots can limit database 0.
 inline constexpr uint32_t kEvictionLevel = 14;
+// Each run of a script reads a later TIME than the run before it.
+inline constexpr uint32_t kRisingTimeLevel = 15;
+// PUBLISH answers the number of receivers in scripts and transactions.
+inline constexpr uint32_t kReceiverLevel = 15;
+// A blocked client gets a pushed element before later ops can take it, and a put-back always fits.
+inline constexpr uint32_t kWaiterLevel = 15;
+// Commands answer as Redis does, where earlier levels differed without an error.
+inline constexpr uint32_t kParityLevel = 15;
 
 }  // namespace kdb
