@@ -19,6 +19,7 @@ from e2e.releases.stored import check_stored, compare, connect, read_stored, slo
 
 LEVEL_WITHOUT_MOVES = 2
 MOVE_TIMEOUT_S = 180
+FEWEST_SLOTS = 256
 
 
 def arguments(parser):
@@ -106,6 +107,8 @@ def upgrade_and_move(test):
             release.upgrade()
             upgrade_servers(test, cluster)
             move(test, cluster, {1, 2}, "rebalance")
+            if (fewest := min(map(len, slots(cluster).values()))) < FEWEST_SLOTS:
+                raise Failure(f"the rebalance of evenly spread keys left a group with {fewest} slots")
             load.stop()
         finally:
             load.abandon()

@@ -242,10 +242,10 @@ void KvServer::FollowCatalog() {
 }
 
 // Moves and rescues need the report, so it goes out even without weights.
-void KvServer::Weigh(const kv::ShardState& state, metapb::ReportRequest& report) {
+void KvServer::Weigh(const kv::ShardState& state, bool replaying, metapb::ReportRequest& report) {
   const absl::StatusOr<kv::Holdings> holdings = kv::HoldingsOf(state);
   const bool failed_before = std::exchange(weighing_fails_, !holdings.ok());
-  if (holdings.ok()) return weigher_.Fill(*holdings, report);
+  if (holdings.ok()) return weigher_.Fill(*holdings, replaying, report);
   if (!failed_before)
     env().logger->warn("cannot measure the slots: {}", holdings.status().ToString());
 }
@@ -270,7 +270,7 @@ void KvServer::Report() {
   report.set_applied(raft.applied);
   replica.FillReport(report);
   mover_.FillReport(report);
-  Weigh(replica.state(), report);
+  Weigh(replica.state(), /*replaying=*/raft.applied < raft.term_start, report);
   report.set_bytes(member->EngineBytes());
   const raftnode::Membership membership = replica.group().membership();
   report.set_members_index(membership.index);

@@ -67,7 +67,7 @@ class KvServer final : public member::MemberServer {
   void OnCatalog(const catalog::Catalog& catalog);
   void FollowCatalog();
   void Report();
-  void Weigh(const kv::ShardState& state, metapb::ReportRequest& report);
+  void Weigh(const kv::ShardState& state, bool replaying, metapb::ReportRequest& report);
 
   const KvOptions options_;
   CatalogCache catalog_;

@@ -64,9 +64,10 @@ void Weigher::StopLeading() {
   }
 }
 
-void Weigher::Fill(const kv::Holdings& holdings, metapb::ReportRequest& report) {
+void Weigher::Fill(const kv::Holdings& holdings, bool replaying, metapb::ReportRequest& report) {
   const SteadyTime now = clock_.Now();
-  if (std::exchange(term_, report.term()) != report.term()) {
+  const auto measured = replaying ? std::nullopt : std::optional(report.term());
+  if (std::exchange(term_, measured) != report.term()) {
     meter_.Restart();
     loads_ = {};
     expired_before_ = holdings.expired_keys;

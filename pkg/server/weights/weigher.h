@@ -32,7 +32,8 @@ class Weigher {
   Weigher(const Clock& clock, kv::LoadMeter& meter, obs::Registry& metrics);
 
   // Adds the weights to the report, whose term must be set. A new term starts the loads anew.
-  void Fill(const kv::Holdings& holdings, metapb::ReportRequest& report);
+  // So does the end of `replaying`: entries of earlier terms are no load of today's clients.
+  void Fill(const kv::Holdings& holdings, bool replaying, metapb::ReportRequest& report);
   // Sets the gauges to 0, so that sums over all servers count each record once.
   void StopLeading();
 

@@ -15,7 +15,7 @@ class WeigherTest : public ::testing::Test {
   const metapb::GroupWeight& Report() {
     report_.Clear();
     report_.set_term(term_);
-    weigher_.Fill(holdings_, report_);
+    weigher_.Fill(holdings_, replaying_, report_);
     return report_.weight();
   }
   // Keeps the slot busy for a tenth of each second, and reports after each.
@@ -41,6 +41,7 @@ class WeigherTest : public ::testing::Test {
   kv::Holdings holdings_;
   metapb::ReportRequest report_;
   uint64_t term_ = 1;
+  bool replaying_ = false;
 };
 
 TEST_F(WeigherTest, ListsTheHeaviestByBytesOrLoadAndSumsTheRest) {
@@ -63,6 +64,15 @@ TEST_F(WeigherTest, ListsTheHeaviestByBytesOrLoadAndSumsTheRest) {
   EXPECT_EQ(keys.Value(), 5);
   weigher_.StopLeading();
   EXPECT_EQ(keys.Value(), 0);
+}
+
+TEST_F(WeigherTest, AReplayOfTheLogIsNoLoad) {
+  replaying_ = true;
+  Report();
+  EXPECT_EQ(Work(9, 2).total().load_us(), 0U);
+  replaying_ = false;
+  EXPECT_EQ(Work(9, 1).total().load_us(), 0U);
+  EXPECT_GT(Work(9, 1).total().load_us(), 0U);
 }
 
 TEST_F(WeigherTest, SlotsThatLeftOrHaveNoKeysWeighNothing) {
