@@ -10,7 +10,6 @@
 #include "operator/simulation/pods.h"
 #include "operator/simulation/sharing.h"
 #include "operator/simulation/storage.h"
-#include "operator/tasks/jobs.h"
 #include "operator/tasks/pods.h"
 
 namespace kdb::simulation {
@@ -18,8 +17,6 @@ namespace {
 
 using kube::NameOf;
 using kube::TextAt;
-
-constexpr int64_t kJobStartSeconds = 400;
 
 // Null if the claim has no volume, or that is on a destroyed node.
 const Volume* VolumeOf(const World& world, const Json& claim) {
@@ -89,27 +86,6 @@ std::string FaultOfPod(const World& world, const Json& pod) {
   return size == resources::BytesOf(storage["size"]) ? "" : "size";
 }
 
-// Returns an empty string if the group is as the spec says.
-std::string FaultOfGroup(const World& world, uint64_t gid) {
-  const Json& spec = world.Cluster()["spec"][gid == 0 ? "meta" : "shards"];
-  const catalog::Group& group = *world.servers.Find(gid);
-  if (group.members_size() != kube::At<int>(spec, "/replicas", 3)) return "the number of members";
-  for (const catalog::Member& member : group.members()) {
-    if (!world.servers.Runs(member) || !world.servers.IsReady(member.address())) {
-      return member.address() + " does not work";
-    }
-    const std::string pod = PodOfMember(member);
-    const Json& claim = *world.Find(kube::kVolumeClaim, resources::ClaimName(pod));
-    if (kube::IsDeleting(claim)) return NameOf(claim) + " is being deleted";
-    if (group.state() == catalog::Group::LEAVING) continue;  // its members do not move
-    if (resources::BytesOf(claim["status"]["capacity"]["storage"]) <
-        resources::BytesOf(spec["storage"]["size"])) {
-      return NameOf(claim) + " is too small";
-    }
-  }
-  return "";
-}
-
 }  // namespace
 
 void CheckDeletion(World& world, const kube::Kind& kind, const Json& object) {
@@ -139,63 +115,6 @@ void CheckRescue(World& world) {
   }
 }
 
-void CheckReady(World& world) {
-  const Json& ready = kube::ConditionOf(world.Cluster(), "Ready");
-  if (TextAt(ready, "/reason") == "Hibernated") {
-    const auto has_ended = [](const Json* pod) { return tasks::HasEnded(*pod); };
-    if (!std::ranges::all_of(world.All(kube::kPod), has_ended))
-      world.Violate("Hibernated, with pods");
-  }
-  // A paused operator does not compare the spec.
-  if (TextAt(ready, "/reason") != "Healthy" ||
-      kube::At<bool>(world.Cluster(), "/spec/paused", false)) {
-    return;
-  }
-  tasks::Gids gids = tasks::SlotOwners(world.servers.catalog);
-  gids.insert(0);
-  for (const uint64_t gid : gids) {
-    const std::string fault = FaultOfGroup(world, gid);
-    if (!fault.empty()) world.Violate(fmt::format("Healthy, despite group {}: {}", gid, fault));
-  }
-}
-
-void CheckFaultTolerant(World& world) {
-  const Json& cluster = world.Cluster();
-  if (TextAt(kube::ConditionOf(cluster, "FaultTolerant"), "/status") != "True") return;
-  const char* key = TextAt(cluster, "/spec/placement") == "Zones" ? kZoneKey : kHostKey;
-  tasks::Gids gids = tasks::SlotOwners(world.servers.catalog);
-  gids.insert(0);
-  for (const uint64_t gid : gids) {
-    std::map<std::string, int> counts;
-    const catalog::Group& group = *world.servers.Find(gid);
-    for (const catalog::Member& member : group.members()) {
-      const Json* pod = world.Find(kube::kPod, PodOfMember(member));
-      if (pod == nullptr || !world.servers.Runs(member) || !tasks::IsReady(*pod)) continue;
-      if (2 * ++counts[kube::LabelOf(*world.Find(kube::kNode, NodeOfPod(*pod)), key)] >
-          group.members_size()) {
-        world.Violate(fmt::format("FaultTolerant, although one place has most of group {}", gid));
-      }
-    }
-  }
-}
-
-void CheckBackupHealthy(World& world) {
-  if (TextAt(kube::ConditionOf(world.Cluster(), "BackupHealthy"), "/status") != "True") return;
-  for (const Json* job : world.All(kube::kJob)) {
-    if (!NameOf(*job).starts_with("my-backup") || job->contains("status")) continue;
-    const auto has_started = [&](const Json* pod) {
-      const std::string phase = TextAt(*pod, "/status/phase");
-      return NameOf(*pod).starts_with(NameOf(*job) + "-") &&
-             (phase == "Running" || phase == "Succeeded");
-    };
-    const int64_t age_s =
-        world.WallMillis() / 1000 - tasks::SecondsAt(*job, "/metadata/creationTimestamp");
-    if (age_s > kJobStartSeconds && std::ranges::none_of(world.All(kube::kPod), has_started)) {
-      world.Violate("BackupHealthy, although a Job does not start");
-    }
-  }
-}
-
 void CheckSpecIsReached(World& world) {
   CheckSharingIsReached(world);
   const Json& spec = world.Cluster()["spec"];
@@ -215,6 +134,29 @@ void CheckSpecIsReached(World& world) {
   if (proxies != kube::At<int>(spec, "/proxy/replicas", 2)) {
     world.Violate("at rest, with another number of proxies");
   }
+}
+
+std::string FaultOfGroup(const World& world, uint64_t gid) {
+  const Json& spec = world.Cluster()["spec"][gid == 0 ? "meta" : "shards"];
+  if (world.servers.Find(gid) == nullptr) return "it does not exist";
+  const catalog::Group& group = *world.servers.Find(gid);
+  if (group.members_size() != kube::At<int>(spec, "/replicas", 3)) return "the number of members";
+  for (const catalog::Member& member : group.members()) {
+    if (!world.servers.Runs(member) || !world.servers.IsReady(member.address())) {
+      return member.address() + " does not work";
+    }
+    const std::string pod = PodOfMember(member);
+    const Json* found = world.Find(kube::kVolumeClaim, resources::ClaimName(pod));
+    if (found == nullptr) return pod + " has no claim";
+    const Json& claim = *found;
+    if (kube::IsDeleting(claim)) return NameOf(claim) + " is being deleted";
+    if (group.state() == catalog::Group::LEAVING) continue;  // its members do not move
+    if (resources::BytesOf(kube::PartAt(claim, "/status/capacity/storage")) <
+        resources::BytesOf(spec["storage"]["size"])) {
+      return NameOf(claim) + " is too small";
+    }
+  }
+  return "";
 }
 
 bool NoCopyIsLeft(const World& world) {

@@ -1,4 +1,4 @@
-// Holds the operator's steps and its status against what is true in the world.
+// Holds the operator's steps against what is true in the world.
 #pragma once
 
 #include "operator/simulation/world.h"
@@ -10,13 +10,11 @@ namespace kdb::simulation {
 void CheckDeletion(World& world, const kube::Kind& kind, const Json& object);
 // No rescue takes an older copy than the person was told.
 void CheckRescue(World& world);
-// Runs after a whole pass, with the objects that the pass saw.
-void CheckReady(World& world);
-void CheckFaultTolerant(World& world);
-void CheckBackupHealthy(World& world);
 // Runs when the operator says that nothing is left to do.
 void CheckSpecIsReached(World& world);
 
+// Returns an empty string if the group is as the spec says.
+std::string FaultOfGroup(const World& world, uint64_t gid);
 // No shard group has a volume that a server could run on.
 bool NoCopyIsLeft(const World& world);
 

@@ -175,6 +175,7 @@ bool Rig::RunKubernetes() {
 bool Rig::RunOperator() {
   DeliverWatches();
   activities_.BeforePass();
+  status_checks_.BeforePass();
   const int writes = world_.api.writes, calls = calls_;
   const std::string version = kube::TextAt(world_.Cluster(), "/metadata/resourceVersion");
   world_.actor = Actor::kOperator;
@@ -197,11 +198,8 @@ bool Rig::RunOperator() {
     return true;
   }
   NoteStatus();
-  // The status cannot be newer than the watches.
+  status_checks_.AfterPass();
   if (!world_.stale_kinds.empty()) return true;
-  CheckReady(world_);
-  CheckFaultTolerant(world_);
-  CheckBackupHealthy(world_);
   CheckSharing(world_);
   return changes > 0;
 }

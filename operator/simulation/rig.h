@@ -13,6 +13,7 @@
 #include "operator/simulation/controllers.h"
 #include "operator/simulation/kubelets.h"
 #include "operator/simulation/promises.h"
+#include "operator/simulation/status_checks.h"
 #include "operator/simulation/world.h"
 
 namespace kdb::simulation {
@@ -62,6 +63,7 @@ class Rig {
   Autoscaler autoscaler_{world_};
   Promises promises_{world_};
   Activities activities_{world_};
+  StatusChecks status_checks_{world_};
   kube::Store store_;
   obs::Registry metrics_;
   const obs::Logger logger_ = obs::NullLogger();
