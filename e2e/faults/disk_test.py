@@ -6,6 +6,7 @@ The kv servers' directories are small tmpfs in a mount namespace of the test's o
 import contextlib
 import errno
 import os
+import signal
 import subprocess
 import time
 
@@ -17,6 +18,7 @@ from e2e.harness.redis_client import Client, command
 
 TMPFS_BYTES = 400 << 20
 ROOM_BYTES = 1 << 20  # left when a disk is filled
+RESERVE_ROOM_BYTES = 8 << 20  # the reserve is 1/32 of the disk
 
 
 def prepare(test, cluster):
@@ -188,6 +190,27 @@ def watermarks(test, cluster):
     cluster.wait_ready()
 
 
+def failover_beside_a_reserve(test, cluster):
+    """The leader stops while a follower is in its reserve. That follower is now part of every majority, and deletions must go on."""
+    leader = cluster.leader()["name"]
+    follower = test.random.choice([n for n in cluster.names("kv") if n != leader])
+    with Client(cluster.port) as client:
+        values = write_with_room(client)
+        fill(cluster, follower, RESERVE_ROOM_BYTES)
+        try:
+            wait_for("the reserve", lambda: disk_level(cluster, follower) == 3, 20)
+            os.kill(stopped := cluster.process(leader)["pid"], signal.SIGSTOP)
+            try:
+                for key in values:
+                    if (reply := client.run("DEL", key)) != b":1":
+                        raise Failure(f"DEL after a failover beside a follower in its reserve: {reply!r}")
+            finally:
+                os.kill(stopped, signal.SIGCONT)
+        finally:
+            ballast(cluster, follower).unlink()
+    cluster.wait_ready()
+
+
 def all_full_disks(test, cluster):
     """No replica has room: writes are refused with -OOM, reads are right or time out; with room, writes are served again."""
     with Client(cluster.port) as client:
@@ -257,7 +280,7 @@ def disk(test):
     with cluster:
         pids = {p["name"]: p["pid"] for p in cluster.processes()}
         play_all(test, [lambda scene=scene: scene(test, cluster)
-                        for scene in (read_only_start, watermarks, one_full_disk, all_full_disks)])
+                        for scene in (read_only_start, watermarks, one_full_disk, failover_beside_a_reserve, all_full_disks)])
         if {p["name"]: p["pid"] for p in cluster.processes()} != pids:
             raise Failure("a server died")
         survives_restart_full(test, cluster)

@@ -35,7 +35,7 @@ def problems(series: Series) -> list[str]:
 
 
 def failed_writes(log: str) -> set[str]:
-    """A follower may enter its reserve, because its leader accepts writes for as long as a majority has room."""
+    """A follower may enter its reserve: "One full server does not block its group". e2e/faults/disk_test.py tests the next failover."""
     found = {f"logged {words!r}" for words in _FAILED_WRITES if words in log}
     role = ""
     for event in _ROLE_OR_RESERVE.finditer(log):
