@@ -12,7 +12,8 @@ bool HasEntry(const std::string& value, const std::string& entry) {
   return value.find(entry) != value.npos;
 }
 
-// Only leases could stop a proxy that is cut off from meta together with an old majority.
+// "A proxy that is cut off together with the old majority keeps serving the old data." Only leases
+// could stop that proxy.
 bool IsUnheard(const Deed& deed, const Aftermath& after) {
   return !deed.proxy.empty() && after.heard_proxies && !after.heard_proxies->contains(deed.proxy);
 }
@@ -53,6 +54,8 @@ std::vector<std::string> Journal::Judge(const Aftermath& after) const {
   return violations;
 }
 
+// "If the best copy is that of a deposed member, a later write may also count twice, or count
+// despite an error."
 std::string Journal::JudgeWrite(size_t number, const Aftermath& after) const {
   const Deed& deed = deeds_[number];
   const std::string entry = EntryOf(number);
