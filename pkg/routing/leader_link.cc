@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "pkg/base/mutant.h"
+
 namespace kdb::routing {
 namespace {
 
@@ -40,6 +42,7 @@ LeaderLink::LeaderLink(uint64_t gid, ShardLinkFactory& links, Executor& executor
 LeaderLink::~LeaderLink() { *self_ = nullptr; }
 
 void LeaderLink::SetMembers(std::vector<std::string> members, const std::string& leader) {
+  if (KDB_MUTANT(leader_only_from_meta) && !leader.empty()) members = {leader};
   search_.SetMembers(std::move(members), link_ == nullptr ? leader : std::string());
 }
 
@@ -133,7 +136,8 @@ void LeaderLink::CheckAnswer() {
   if (!expecting_ || link_ == nullptr) return;
   Clock::Duration due = last_progress_ + AnswerTimeout() - clock_.Monotonic();
   if (due > Clock::Duration::zero()) return ArmAnswerTimer(due);
-  if (StillSends()) return ArmAnswerTimer(AnswerTimeout());
+  if (StillSends() || (confirmed_ && KDB_MUTANT(silent_leader_is_kept)))
+    return ArmAnswerTimer(AnswerTimeout());
   metrics_.answer_timeouts.Increment();
   if (confirmed_) ++suspicions_;
   handler_.OnBroken(absl::DeadlineExceededError("no answer"));

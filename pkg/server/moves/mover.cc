@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "pkg/base/mutant.h"
 #include "pkg/base/shortage.h"
 #include "pkg/redis/table/internal_commands.h"
 #include "pkg/shard/rescues.h"
@@ -202,8 +203,9 @@ void Mover::StartAttempt(const MoveFacts& facts, const kv::ShardState::SlotsView
     if (history.attempt_not_before > parts_.clock.Monotonic()) continue;
     // After a missed freeze a smaller portion has fewer changes to send.
     const int misses = std::min(history.missed_freezes, kMostFreezeDoublings);
+    const size_t most = KDB_MUTANT(portion_is_unbounded) ? shard::kSlots : options_.portion_slots;
     std::vector<shard::Slot> slots =
-        NextPortion(facts, counts, move, options_.portion_slots >> misses,
+        NextPortion(facts, counts, move, most >> misses,
                     KeysPerPortion(parts_.source.state(), counts, options_.portion_bytes));
     if (slots.empty()) continue;
     const auto open = kv::OldestOpenRound(slots, facts.ownership, *view.loans);

@@ -10,7 +10,6 @@
 namespace kdb::sim {
 namespace {
 
-constexpr std::chrono::milliseconds kEvery{20};
 // A leader whose clock drifts by percents, as no real one does, misjudges what it heard a while
 // ago.
 constexpr int64_t kToleranceMs = 3000;
@@ -22,13 +21,6 @@ constexpr int64_t kPartedMs = 900;
 constexpr std::chrono::milliseconds kSoundClockBound{2500};
 
 }  // namespace
-
-void ClockWatch::Start() {
-  world_.loop.After(kEvery, [this] {
-    Look();
-    Start();
-  });
-}
 
 int64_t ClockWatch::DecidedAt(int64_t call) const {
   const std::chrono::nanoseconds deadline = world_.scenario.router.deadline;
@@ -81,10 +73,12 @@ void ClockWatch::Look() {
   }
   seen_.push_back(seen);
   if (!world_.scenario.Has(Fault::kClock)) return;
-  for (const auto& [gid, record] : newest_) {
-    const bool all_run = seen.reached_ms >= kEpochMs;
-    world_.log_times_parted |= all_run && record.log_time_ms - seen.reached_ms > kPartedMs;
-  }
+  const auto is_ahead = [&seen](const auto& group) {
+    return group.second.log_time_ms - seen.reached_ms > kPartedMs;
+  };
+  const bool all_run = seen.reached_ms >= kEpochMs;
+  world_.log_times_are_parted = all_run && std::ranges::any_of(newest_, is_ahead);
+  world_.log_times_parted |= world_.log_times_are_parted;
 }
 
 int64_t ClockWatch::Latest(const ServerGroup& group) {

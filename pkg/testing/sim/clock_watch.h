@@ -17,12 +17,13 @@ namespace kdb::sim {
 // Not thread-safe.
 class ClockWatch {
  public:
-  // Both outlive it and what it leaves in the loop.
+  // Both outlive it.
   ClockWatch(World& world, Cluster& cluster) : world_(world), cluster_(cluster) {}
 
-  // Looks every few milliseconds from now on. Log time ahead of what any two clocks of the group
-  // have ever shown is a problem of the world.
-  void Start();
+  // Call it every kLookEvery. Log time ahead of what any two clocks of the group have ever shown is
+  // a problem of the world.
+  static constexpr std::chrono::milliseconds kLookEvery{20};
+  void Look();
 
   // By when a command that a client began at `call` has taken effect, or never will (design 4,
   // not_after): with sound clocks soon after its deadline, else once log time is beyond it. kOpen:
@@ -42,7 +43,6 @@ class ClockWatch {
     int64_t reached_ms = 0;  // and all have applied this
   };
 
-  void Look();
   // The latest that the group's log time may be, by its own clocks.
   int64_t Latest(const ServerGroup& group);
   void Look(const ServerGroup& group, int64_t latest_ms);

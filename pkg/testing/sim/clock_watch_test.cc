@@ -39,6 +39,13 @@ class ClockWatchTest : public ::testing::Test {
     world_.loop.RunFor(seconds(1));
   }
 
+  void KeepLooking() {
+    world_.loop.After(ClockWatch::kLookEvery, [this] {
+      clocks_.Look();
+      KeepLooking();
+    });
+  }
+
   World world_{OneServerWhoseClockJumps(), false};
   Cluster cluster_{world_};
   ClockWatch clocks_{world_, cluster_};
@@ -57,7 +64,7 @@ TEST_F(ClockWatchTest, LogTimeMayNotStandStill) {
 }
 
 TEST_F(ClockWatchTest, ACommandIsDecidedWhenLogTimeIsBeyondItsDeadline) {
-  clocks_.Start();
+  KeepLooking();
   const int64_t call = world_.loop.Now().count();
   Log();
   EXPECT_EQ(clocks_.DecidedAt(call), testing::Operation::kOpen);

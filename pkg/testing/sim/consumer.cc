@@ -87,7 +87,7 @@ void Consumer::Leave() {
 void Consumer::OnReply(const BlockedRef& call, const std::string& bytes) {
   if (call != call_) return proxy_.blocked().waiters().PutBack(*call->request, bytes);
   call_ = nullptr;
-  const resp::Reply reply = Read(call->args, bytes);
+  const resp::Reply reply = Read(call->args, call->began, bytes);
   if (blocking::FoundNothing(bytes)) return CheckTimeWasUp(*call);
   if (IsError(reply)) return;
   if (call->args[0] == "blmove") return world_.elements.Moved(reply.text);

@@ -35,19 +35,7 @@ std::optional<std::string> Value(const resp::Reply& reply) {
   }
 }
 
-bool IsSkew(const Scenario& scenario, std::string_view error) {
-  return scenario.Has(Fault::kClock) && error.find("clocks") != error.npos;
-}
-
 }  // namespace
-
-// Faults delay the apply level that rounds need, and set the groups' log times apart.
-bool IsRefusedRound(const Scenario& scenario, std::string_view error) {
-  auto has = [error](std::string_view text) { return error.find(text) != error.npos; };
-  const bool below_loan_level = has("the upgrade of one is not finished") ||
-                                has("belongs to another shard group; nothing was written");
-  return below_loan_level || (!scenario.rounds && has("CROSSSLOT ")) || IsSkew(scenario, error);
-}
 
 size_t OpLog::Begin(std::string client, std::vector<std::string> args) {
   world_.trace.Note(client, "#{} {}", calls_.size(), fmt::join(args, " "));
@@ -80,40 +68,30 @@ void OpLog::CheckDeadline(const Call& call) const {
                              age / std::chrono::milliseconds(1), deadline.count()));
 }
 
-void OpLog::Decode(Call& call, const resp::Reply& reply) {
-  if (reply.type == resp::Reply::Type::kError) {
-    if (reply.text.starts_with("UNKNOWN ")) return;
-    if (reply.text.starts_with("TIMEOUT ")) {
-      call.outcome = Outcome::kNothing;
-      // A proxy gives a large read up at once if two of its connections break during it.
-      if (reply.text.find("went away twice") == reply.text.npos) CheckDeadline(call);
-      return;
-    }
-    // Commands with several keys are cut for old groups, so only wrong clocks may fail them.
-    const bool several_keys = call.args.size() > 2 || call.args[0] == "wide-mget";
-    const bool skewed = several_keys && IsSkew(world_.scenario, reply.text);
-    if (skewed || (call.args[0] == "incr" && IsRefusedRound(world_.scenario, reply.text))) {
-      call.outcome = Outcome::kNothing;
-      call.refused = true;
-      return;
-    }
-    // A server's own op-memory may be too small for Lua.
-    if (world_.scenario.own_settings && (call.args[0] == "eval" || call.by_script) &&
-        (reply.text.find("(op-memory)") != reply.text.npos ||
-         reply.text.find("MiB of memory") != reply.text.npos)) {
-      call.outcome = Outcome::kNothing;
-      call.refused = true;
-      return;
-    }
-    // A group's leader raises the apply level when it has heard from all members, which faults
-    // delay. Simulation sees to it that this happens in the end.
-    if ((world_.scenario.upgrades || !world_.scenario.faults.empty()) &&
-        IsUpgradeReply(reply.text)) {
-      call.outcome = Outcome::kNothing;
-      return;
-    }
-    return world_.Problem(fmt::format("{} got {}", fmt::join(call.args, " "), reply.text));
+void OpLog::DecodeError(Call& call, std::string_view error) {
+  const Scenario& scenario = world_.scenario;
+  const Troubles& troubles = world_.troubles;
+  const Troubles::Time began(call.call);
+  // Commands with several keys are cut for old groups, so only wrong clocks may fail them.
+  const bool several_keys = call.args.size() > 2 || call.args[0] == "wide-mget";
+  // A server's own op-memory may be too small for Lua.
+  const bool lacks_memory = scenario.own_settings && (call.args[0] == "eval" || call.by_script) &&
+                            (Mentions(error, "(op-memory)") || Mentions(error, "MiB of memory"));
+  call.refused = lacks_memory || (several_keys && troubles.ExcusesSkew(scenario, began, error)) ||
+                 (call.args[0] == "incr" && troubles.ExcusesRefusal(scenario, began, error));
+  if (error.starts_with("UNKNOWN ")) call.refused = false;
+  const bool excused = call.refused || troubles.ExcusesSilence(scenario, began, error) ||
+                       troubles.ExcusesUpgrade(began, error);
+  if (!excused) world_.Problem(fmt::format("{} got {}", fmt::join(call.args, " "), error));
+  if (!error.starts_with("UNKNOWN ")) call.outcome = Outcome::kNothing;
+  // A proxy gives a large read up at once if two of its connections break during it.
+  if (error.starts_with("TIMEOUT ") && !Mentions(error, "went away twice")) {
+    CheckDeadline(call);
   }
+}
+
+void OpLog::Decode(Call& call, const resp::Reply& reply) {
+  if (reply.type == resp::Reply::Type::kError) return DecodeError(call, reply.text);
   call.outcome = Outcome::kDone;
   ++done_;
   call.ret = world_.loop.Now().count();

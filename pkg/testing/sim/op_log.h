@@ -32,13 +32,6 @@ struct Call {
   std::vector<std::optional<std::string>> results{};
 };
 
-// Whether a command across groups may get this error while faults go on. It was not executed.
-bool IsRefusedRound(const Scenario& scenario, std::string_view error);
-
-inline bool IsUpgradeReply(std::string_view error) {
-  return error.find("is not available yet") != error.npos;
-}
-
 // Not thread-safe.
 class OpLog {
  public:
@@ -48,8 +41,8 @@ class OpLog {
   // Returns the number to Answer it by.
   size_t Begin(std::string client, std::vector<std::string> args);
   void NoteScript(size_t number) { calls_[number].by_script = true; }
-  // A second answer, one that no client should see, or a -TIMEOUT long before the deadline is a
-  // problem of the world.
+  // A second answer, an error that World::troubles do not excuse, or a -TIMEOUT long before the
+  // deadline is a problem of the world.
   Outcome Answer(size_t number, std::string_view reply);
 
   const std::vector<Call>& calls() const { return calls_; }
@@ -58,6 +51,7 @@ class OpLog {
 
  private:
   void Decode(Call& call, const resp::Reply& reply);
+  void DecodeError(Call& call, std::string_view error);
   void CheckDeadline(const Call& call) const;
 
   World& world_;

@@ -8,7 +8,6 @@
 #include <utility>
 
 #include "pkg/redis/databases.h"
-#include "pkg/testing/sim/op_log.h"
 
 namespace kdb::sim {
 
@@ -49,21 +48,22 @@ void QueueUser::Send(uint8_t database, Words args, Then then) {
     routing::ClientHandle& client = *order;
     proxy_.router().Submit(*redis::FindCommand(args[0]), {args.begin(), args.end()},
                            {resp::Version::kResp2, database}, client,
-                           [this, args, then, order = std::move(order)](const std::string& bytes) {
-                             const resp::Reply reply = Read(args, bytes);
+                           [this, args, then, began = world_.loop.Now(),
+                            order = std::move(order)](const std::string& bytes) {
+                             const resp::Reply reply = Read(args, began, bytes);
                              if (then) then(reply);
                            });
   });
 }
 
-resp::Reply QueueUser::Read(const Words& args, const std::string& bytes) {
+resp::Reply QueueUser::Read(const Words& args, Troubles::Time began, const std::string& bytes) {
   resp::Reply reply = resp::ReadReply(bytes).value();
   std::string shown = bytes.substr(0, 60);
   std::erase(shown, '\r');
   std::ranges::replace(shown, '\n', ' ');
   world_.trace.Note(name_, "{} {} -> {}", args[0], args[1], shown);
-  if (IsError(reply) && !IsUnknown(reply) && !reply.text.starts_with("TIMEOUT ") &&
-      !IsUpgradeReply(bytes) && !MayFailWith(reply.text)) {
+  if (IsError(reply) && !world_.troubles.ExcusesSilence(world_.scenario, began, reply.text) &&
+      !world_.troubles.ExcusesUpgrade(began, reply.text) && !MayFailWith(began, reply.text)) {
     world_.Problem(fmt::format("{} {} got {}", args[0], args[1], reply.text));
   }
   return reply;

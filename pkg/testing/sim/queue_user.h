@@ -50,11 +50,13 @@ class QueueUser {
 
  protected:
   virtual void Step() = 0;
-  // Whether its commands may get this error without any fault.
-  virtual bool MayFailWith(std::string_view /*error*/) const { return false; }
+  // Whether its commands may get this error, besides those that any command may get.
+  virtual bool MayFailWith(Troubles::Time /*began*/, std::string_view /*error*/) const {
+    return false;
+  }
 
   // The reply refers to `bytes`. An error that no fault explains is a problem of the world.
-  resp::Reply Read(const Words& args, const std::string& bytes);
+  resp::Reply Read(const Words& args, Troubles::Time began, const std::string& bytes);
   testing::SimLoop::Duration UpTo(testing::SimLoop::Duration longest);
   Pool AnySharedPool();
   bool stopped() const { return stopped_; }

@@ -33,11 +33,13 @@ void SimMachine::Freeze() {
 
 void SimMachine::Starve(size_t thread) {
   ++stalls_;
+  stalled_ = true;
   threads_[thread]->Pause();
 }
 
 void SimMachine::Thaw() {
   reads_hang_since_.reset();
+  stalled_ = false;
   for (const auto& thread : threads_) thread->Resume();
 }
 

@@ -42,6 +42,7 @@ class SimMachine {
   void Thaw();
   // Grows whenever a thread is stopped.
   uint64_t stalls() const { return stalls_; }
+  bool stalled() const { return stalled_; }
   // Forgets all tasks.
   void DropTasks();
 
@@ -84,6 +85,7 @@ class SimMachine {
   LogRole log_role_;
   std::optional<Clock::Duration> reads_hang_since_;
   uint64_t stalls_ = 0;
+  bool stalled_ = false;
 };
 
 }  // namespace kdb::sim

@@ -154,7 +154,9 @@ void SimServer::Restart() {
       EndAfter(*std::exchange(install_fails_after_, std::nullopt), End::kPowerOff);
     }
     Start();
-    if (member_ != nullptr) ++world_.snapshots;
+    if (member_ == nullptr) return;
+    ++world_.snapshots;
+    ++world_.snapshots_by_group[member_->birth().gid()];
   });
 }
 

@@ -18,6 +18,7 @@
 #include "pkg/testing/sim/copies/copies.h"
 #include "pkg/testing/sim/drawn/lull.h"
 #include "pkg/testing/sim/drawn/table_client.h"
+#include "pkg/testing/sim/excuses/trouble_watch.h"
 #include "pkg/testing/sim/faults.h"
 #include "pkg/testing/sim/gray/overloads.h"
 #include "pkg/testing/sim/gray/sick_members.h"
@@ -33,19 +34,15 @@
 #include "pkg/testing/sim/rollbacks/upgrade.h"
 #include "pkg/testing/sim/scaler.h"
 #include "pkg/testing/sim/settled/group_checks.h"
+#include "pkg/testing/sim/settled/probes.h"
 #include "pkg/testing/sim/settled/report.h"
 #include "pkg/testing/sim/world.h"
 
 namespace kdb::sim {
 namespace {
 
-using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-// Simulated time after the heal within which each client must get answers again: an election, the
-// back-off of the proxies' links and their patience with a silent leader.
-constexpr seconds kProgressLimit{15};
-constexpr uint64_t kProgressCalls = 5;
 // For a change of members that is under way then: a source of snapshots that fell silent, another
 // one, two elections.
 constexpr seconds kChangeLimit{30};
@@ -53,8 +50,6 @@ constexpr seconds kChangeLimit{30};
 constexpr seconds kSnapshotLimit{30};
 // For all slots of a group, in small portions.
 constexpr seconds kMoveLimit{60};
-// Between looks at what should go on by itself.
-constexpr milliseconds kPause{200};
 
 class Simulation {
  public:
@@ -64,6 +59,7 @@ class Simulation {
 
  private:
   void RunFaults();
+  void Watch();
   void FinalizeUpgrade();
   void Lull();
   void PauseClients();
@@ -73,7 +69,6 @@ class Simulation {
   bool RunLastingFault();
   bool FinishUpgrade();
   bool LevelIsRaised();
-  bool EachIsAnswered();
   // Else a new member may never have all of a busy group (pkg/snapshot/FORMAT.md).
   bool LogIsHeld() const { return world_.scenario.replica.raft.log_hold_bytes >= (1 << 30); }
   bool EndChanges();
@@ -83,10 +78,6 @@ class Simulation {
   bool EndMoves();
   bool AwaitsNewMember(const catalog::Move& move) const;
   bool ScaleWithoutFaults();
-  bool MayStep() const;
-  bool ReadFirst();
-  bool AllSucceed(void (Client::*use)());
-  bool AllDo(void (Client::*use)());
   bool MetaServes();
   void CheckGroups();
   void CompareReplicas();
@@ -101,8 +92,10 @@ class Simulation {
   Cluster cluster_;
   OpLog log_;
   std::vector<std::unique_ptr<Client>> clients_;
+  Probes probes_{world_, log_, clients_};
   Faults faults_;
   ClockWatch clocks_;
+  TroubleWatch troubles_{world_, cluster_};
   Scaler scaler_;
   Messages messages_;
   Queues queues_;
@@ -162,7 +155,7 @@ Report Simulation::Run() {
     if (!world_.scenario.flushes) CheckAccounts(log_.calls(), world_);
     queues_.CheckPages();
     CheckGroups();
-    clocks_.CheckWentOn(kPause);
+    clocks_.CheckWentOn(kLookPause);
   }
   std::vector<Call> calls = log_.calls();
   if (backups_) std::ranges::move(backups_->CheckRestores(), std::back_inserter(calls));
@@ -177,7 +170,7 @@ Report Simulation::Run() {
 void Simulation::RunFaults() {
   for (const auto& client : clients_) client->Start();
   faults_.Start();
-  clocks_.Start();
+  Watch();
   queues_.Start();
   copies_.Start();
   bank_.Start();
@@ -201,6 +194,14 @@ void Simulation::RunFaults() {
   queues_.Stop();
   pipelines_.Stop();
   Lull();
+}
+
+void Simulation::Watch() {
+  world_.loop.After(ClockWatch::kLookEvery, [this] {
+    clocks_.Look();
+    troubles_.Look();
+    Watch();
+  });
 }
 
 // Meta finalizes only after a long calm, in which clients would only cost time.
@@ -242,13 +243,17 @@ void Simulation::ResumeClients() {
 // it: they do not know that it will.
 bool Simulation::GoOnWithoutOne() {
   Random random(world_.scenario.seed);
-  SimServer* lost = members_[random.Uniform(members_.size())]->Dispensable(random);
+  const uint64_t gid = random.Uniform(members_.size());
+  SimServer* lost = members_[gid]->Dispensable(random);
   faults_.Heal(lost);
   if (lost == nullptr) return true;
-  // The majority that is left may include a member that has yet to fetch a snapshot.
-  auto fetched = [this, before = world_.snapshots] { return world_.snapshots > before; };
-  const bool answered =
-      EachIsAnswered() || (world_.loop.RunUntil(fetched, kSnapshotLimit) && EachIsAnswered());
+  // "A shard group serves while a majority of its members can reach each other", but a member that
+  // is behind the log must fetch a snapshot first.
+  auto fetched = [&now = world_.snapshots_by_group[gid], before = world_.snapshots_by_group[gid]] {
+    return now > before;
+  };
+  const bool answered = probes_.EachIsAnswered() ||
+                        (world_.loop.RunUntil(fetched, kSnapshotLimit) && probes_.EachIsAnswered());
   const bool goes_on = answered && MetaServes();
   lost->Start();
   return goes_on;
@@ -256,7 +261,7 @@ bool Simulation::GoOnWithoutOne() {
 
 bool Simulation::ResumeProgress() {
   do {
-    if (!EachIsAnswered()) return false;
+    if (!probes_.EachIsAnswered()) return false;
   } while (log_.done() < world_.scenario.calls);
   Lull();
   return true;
@@ -276,7 +281,7 @@ bool Simulation::RunLastingFault() {
     sick_members_.emplace(world_, cluster_, log_, clients_).Run();
   }
   done_in_faults_ = log_.done();
-  return Require(EachIsAnswered(), "no progress after the lasting fault");
+  return Require(probes_.EachIsAnswered(), "no progress after the lasting fault");
 }
 
 // Server by server, as people do it.
@@ -285,7 +290,7 @@ bool Simulation::FinishUpgrade() {
     if (!server->is_old()) continue;
     server->Stop(End::kStop);
     server->Start();
-    if (!EachIsAnswered()) return false;
+    if (!probes_.EachIsAnswered()) return false;
   }
   return true;
 }
@@ -301,19 +306,6 @@ bool Simulation::LevelIsRaised() {
         });
   };
   return world_.loop.RunUntil(raised, kProgressLimit);
-}
-
-bool Simulation::EachIsAnswered() {
-  std::vector<uint64_t> goals;
-  for (const auto& client : clients_) goals.push_back(client->successes() + kProgressCalls);
-  return world_.loop.RunUntil(
-      [&] {
-        for (size_t i = 0; i < clients_.size(); ++i) {
-          if (clients_[i]->successes() < goals[i]) return false;
-        }
-        return true;
-      },
-      kProgressLimit);
 }
 
 bool Simulation::EndChanges() {
@@ -350,15 +342,15 @@ bool Simulation::DrainClients() {
 bool Simulation::UseAll() {
   // By then log time has followed the last jump of the clocks.
   if (world_.scenario.Has(Fault::kClock)) world_.loop.RunFor(SettledClock::kSettleTime);
-  if (!Require(ReadFirst(), "the first reads failed")) return false;
+  if (!Require(probes_.ReadFirst(), "the first reads failed")) return false;
   CompareReplicas();
-  if (!Require(AllSucceed(&Client::WriteAll), "the next writes failed")) return false;
+  if (!Require(probes_.AllSucceed(&Client::WriteAll), "the next writes failed")) return false;
   // Only a leader's own stamps move log time on: from its first after the entries of the one
   // before.
   clocks_.Mark();
-  world_.loop.RunFor(kPause);
-  return Require(AllSucceed(&Client::WriteAll), "the last writes failed") &&
-         Require(AllSucceed(&Client::ReadAll), "the last reads failed");
+  world_.loop.RunFor(kLookPause);
+  return Require(probes_.AllSucceed(&Client::WriteAll), "the last writes failed") &&
+         Require(probes_.AllSucceed(&Client::ReadAll), "the last reads failed");
 }
 
 // Every move must end under load. If all that are left wait for a change of members which the load
@@ -414,61 +406,24 @@ bool Simulation::ScaleWithoutFaults() {
       !Require(DrainClients(), "calls without an answer")) {
     return false;
   }
-  world_.loop.RunFor(kPause);
+  world_.loop.RunFor(kLookPause);
   messages_.CheckDelivered();
   // A proxy may probe all 1024 slots after a hand-over. In tiny batches that outlasts a deadline.
   const bool tiny_batches = world_.scenario.has_tiny_batches();
-  for (size_t i = first; i < log_.calls().size() && !MayStep() && !tiny_batches; ++i) {
+  for (size_t i = first; i < log_.calls().size() && !probes_.MayStep() && !tiny_batches; ++i) {
     const Call& call = log_.calls()[i];
     if (call.outcome == Outcome::kDone || call.refused) continue;
     world_.Problem(fmt::format("call #{} failed during a rebalance without faults", i));
   }
   return Require(Poll([this] { return world_.slots.MatchesCatalog(); }, kProgressLimit),
                  "a group keeps slots that are not its own") &&
-         Require(AllSucceed(&Client::ReadAll), "the reads after the rebalance failed");
+         Require(probes_.AllSucceed(&Client::ReadAll), "the reads after the rebalance failed");
 }
 
 bool Simulation::Poll(const std::function<bool()>& done, seconds limit) {
   const testing::SimLoop::Duration end = world_.loop.Now() + limit;
-  while (!done() && world_.loop.Now() < end) world_.loop.RunFor(kPause);
+  while (!done() && world_.loop.Now() < end) world_.loop.RunFor(kLookPause);
   return done();
-}
-
-// A proxy may still look for the leader of a group that its clients did not need since the heal.
-// From then on nothing fails.
-bool Simulation::ReadFirst() {
-  const testing::SimLoop::Duration end = world_.loop.Now() + kProgressLimit;
-  while (!AllDo(&Client::ReadAll)) {
-    if (world_.loop.Now() >= end) return false;
-    world_.loop.RunFor(kPause);
-  }
-  return true;
-}
-
-// Log time may yet step forward, with other members or after clocks jumped. A command whose
-// deadline was set by the old time is then late.
-bool Simulation::MayStep() const {
-  const Scenario& scenario = world_.scenario;
-  return scenario.Has(Fault::kMembers) || scenario.Has(Fault::kLostDisk) ||
-         scenario.Has(Fault::kClock);
-}
-
-bool Simulation::AllSucceed(void (Client::*use)()) {
-  return AllDo(use) || (MayStep() && AllDo(use));
-}
-
-// Through each proxy, one after the other: it may be stuck where others are not.
-bool Simulation::AllDo(void (Client::*use)()) {
-  const size_t first = log_.calls().size();
-  const auto per_proxy = static_cast<size_t>(world_.scenario.clients_per_proxy);
-  for (size_t i = 0; i < clients_.size(); i += per_proxy) {
-    Client& client = *clients_[i];
-    (client.*use)();
-    if (!world_.loop.RunUntil([&] { return client.under_way() == 0; }, kProgressLimit))
-      return false;
-  }
-  return std::all_of(log_.calls().begin() + static_cast<ptrdiff_t>(first), log_.calls().end(),
-                     [](const Call& call) { return call.outcome == Outcome::kDone; });
 }
 
 bool Simulation::MetaServes() {

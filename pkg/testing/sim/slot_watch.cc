@@ -172,6 +172,7 @@ absl::Status SlotWatch::Written(uint64_t gid, const storage::Reader& state,
   KDB_ASSIGN_OR_RETURN(kv::LoanBook book, kv::ReadLoanBook(state));
   const kv::Locks staying = FollowLoans(gid, group.book, book);
   const exec::SlotSet changed = slots | SlotsWithOtherLocks(book, group.book);
+  bool freezes = false;
   for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
     if (!changed[slot]) continue;
     KDB_ASSIGN_OR_RETURN(Seen now, Read(state, slot));
@@ -181,6 +182,7 @@ absl::Status SlotWatch::Written(uint64_t gid, const storage::Reader& state,
     const bool had_it = now.record.held() || now.record.state == SlotState::kMoved;
     now.held_epoch = now.record.held() ? now.record.epoch : before.held_epoch;
     CheckChange(gid, slot, before, now);
+    freezes |= now.record.state == SlotState::kFrozen;
     if (now.record.held()) CheckHeld(gid, slot, now, system.rev);
     // A backup tool with an old catalog can still mark an abandoned group that is not yet fenced.
     if (now.record.held() && on_held_ && holders_[slot].gid == gid) {
@@ -190,6 +192,7 @@ absl::Status SlotWatch::Written(uint64_t gid, const storage::Reader& state,
               "group {} has {} records of slot {}, which is absent", gid, now.records, slot);
     group.slots[slot] = std::move(now);
   }
+  if (freezes) CheckHandovers(gid);
   group.applied = system.applied_index;
   group.level = system.apply_level;
   group.book = std::move(book);
@@ -273,6 +276,27 @@ void SlotWatch::CheckHeld(uint64_t gid, shard::Slot slot, const Seen& now, uint6
   if (flushed && rev > given.newest_rev) return;
   KDB_CHECK(now.lasting_digest == given.lasting_digest,
             "group {} owns slot {} with other data than group {} handed over", gid, slot, last.gid);
+}
+
+// A slot is stopped from its freeze until its target owns it. The target answers `own` before its
+// engine has the entry, so the catalog may know first.
+void SlotWatch::CheckHandovers(uint64_t gid) const {
+  std::map<uint64_t, size_t> stopped;  // by target
+  for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
+    const Seen& seen = groups_.at(gid).slots[slot];
+    const bool on_its_way = seen.record.state == SlotState::kMoved &&
+                            std::max(holders_[slot].epoch, EpochInCatalog(slot)) <= seen.held_epoch;
+    if (seen.record.state == SlotState::kFrozen || on_its_way) ++stopped[seen.record.peer];
+  }
+  for (const auto& [target, slots] : stopped) {
+    KDB_CHECK(slots <= portion_slots, "the handover from group {} to {} stops {} slots, not {}",
+              gid, target, slots, portion_slots);
+  }
+}
+
+uint32_t SlotWatch::LevelOf(uint64_t gid) const {
+  const auto group = groups_.find(gid);
+  return group == groups_.end() ? 0 : group->second.level;
 }
 
 uint64_t SlotWatch::EpochInCatalog(shard::Slot slot) const {

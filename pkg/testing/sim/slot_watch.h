@@ -6,7 +6,8 @@
 //   4. A source deletes a slot only after the target owns it.
 //   5. In an owned or frozen slot, the counts match the records, no rev exceeds the group's, and
 //      no two values share pages or chunks.
-// keyspace_checks.h has the sixth: a command for all groups covers each slot once.
+//   6. A handover stops no more slots than one portion has.
+// keyspace_checks.h has the seventh: a command for all groups covers each slot once.
 // An abandoned group does not count as an owner.
 #pragma once
 
@@ -51,7 +52,10 @@ class SlotWatch {
   const kv::LoanBook& BookOf(uint64_t gid) { return groups_[gid].book; }
   // Gets each newer state of a group, and the slots that have changed.
   std::function<absl::Status(uint64_t gid, const storage::Reader&, const exec::SlotSet&)> on_newer;
+  size_t portion_slots = shard::kSlots;
 
+  // 0 if the group has written nothing yet.
+  uint32_t LevelOf(uint64_t gid) const;
   // How many groups can move slots, by their apply level.
   int groups_that_move() const;
   // Newer states of any group.
@@ -102,6 +106,7 @@ class SlotWatch {
   static void CheckLocks(uint64_t gid, shard::Slot slot, const kv::Locks& staying,
                          const Seen& before, const Seen& now);
   void CheckHeld(uint64_t gid, shard::Slot slot, const Seen& now, uint64_t rev);
+  void CheckHandovers(uint64_t gid) const;
   uint64_t EpochInCatalog(shard::Slot slot) const;
 
   const catalog::Catalog& catalog_;

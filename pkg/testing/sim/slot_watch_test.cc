@@ -72,6 +72,13 @@ TEST_F(SlotWatchDeathTest, AcceptsAMoveInTheRightOrder) {
   EXPECT_EQ(watch_.moved(), 1u);
 }
 
+TEST_F(SlotWatchDeathTest, AHandoverStopsOnlyOnePortion) {
+  watch_.portion_slots = 1;
+  HandOver();
+  more_[kv::SlotKey(kSlot + 1)] = kv::EncodeSlotRecord({State::kFrozen, 1, 9, 6, 2, 0});
+  EXPECT_DEATH(HandOver(), "stops 2 slots");
+}
+
 TEST_F(SlotWatchDeathTest, AcceptsAFlushInTheWriteThatOwnsTheSlot) {
   const kv::SlotRecord emptied{.state = State::kOwned, .epoch = 9, .move = 9, .deletion = 3};
   HandOver();

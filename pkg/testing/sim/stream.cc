@@ -68,8 +68,8 @@ void Stream::OpenSession(uint64_t request_id) {
     server::KvReplica& replica = server.kv()->replica();
     replica.OpenSession(
         [self, &server, &replica, request_id](absl::StatusOr<kv::OpenedSession> session) {
+          self->TellApplyLevel(replica.apply_level());
           if (session.ok()) {
-            self->TellApplyLevel(replica.apply_level());
             return self->ToProxy([request_id, opened = *session](routing::ShardLinkHandler& h) {
               h.OnSessionOpened(request_id, opened.session, opened.log_time_ms);
             });

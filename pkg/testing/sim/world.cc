@@ -18,6 +18,7 @@ World::World(const Scenario& scenario, bool print_trace)
       network(loop, scenario.seed + 2),
       trace(loop, print_trace) {
   network.SetOptions(scenario.calm);
+  slots.portion_slots = scenario.mover.portion_slots;
 }
 
 void World::Problem(std::string what) {

@@ -12,6 +12,7 @@
 
 #include "pkg/balance/balancer.h"
 #include "pkg/testing/sim/element_ledger.h"
+#include "pkg/testing/sim/excuses/troubles.h"
 #include "pkg/testing/sim/group_watch.h"
 #include "pkg/testing/sim/scenario.h"
 #include "pkg/testing/sim/slot_history.h"
@@ -90,6 +91,7 @@ struct World {
                   [this](shard::Slot slot, const SlotDigest& digest, const SlotLocks& locks) {
                     history.Note(slot, loop.Now(), digest, locks);
                   }};
+  Troubles troubles;
   ElementLedger elements;
   uint64_t put_backs = 0;  // of elements whose consumers had left
   Volume catalogs;         // each version once
@@ -98,10 +100,12 @@ struct World {
   uint64_t changes = 0;    // of members
   uint64_t transfers = 0;  // of leadership
   uint64_t snapshots = 0;  // fetched, and started from
+  std::map<uint64_t, uint64_t> snapshots_by_group;
   uint64_t restored_backups = 0;
   uint64_t restored_times = 0;    // from the archive
   uint64_t restored_copies = 0;   // restores with an open copy
   bool log_times_parted = false;  // clock faults have taken two groups' log times a second apart
+  bool log_times_are_parted = false;  // and they still are
   // With `copies`: the results `unfinished` and `held` that were sent to proxies.
   uint64_t steps = 0;
   uint64_t held = 0;

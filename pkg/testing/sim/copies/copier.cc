@@ -57,8 +57,9 @@ void Copier::Step() {
 }
 
 // A move can part the two slots, and another client can rename the set first.
-bool Copier::MayFailWith(std::string_view error) const {
-  return IsRefusedRound(world_.scenario, error) || error == "ERR no such key" ||
+bool Copier::MayFailWith(Troubles::Time began, std::string_view error) const {
+  return world_.troubles.ExcusesRefusal(world_.scenario, began, error) ||
+         error == "ERR no such key" ||
          error.find("the copy had to start again") != std::string_view::npos;
 }
 

@@ -37,7 +37,7 @@ class Copier final : public QueueUser {
 
  private:
   void Step() override;
-  bool MayFailWith(std::string_view error) const override;
+  bool MayFailWith(Troubles::Time began, std::string_view error) const override;
 
   void Increment();
   // These three begin a round.

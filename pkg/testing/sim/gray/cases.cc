@@ -60,6 +60,7 @@ constexpr GrayCase kGrayCases[] = {
     {Course::kNoise},
     {Course::kCopy, Ailment::kSlowSyncs, GrayCase::kMeta},
     {.course = Course::kOverload, .delay_ms = 100},
+    {Course::kNoMeta},
 };
 
 GrayCase GrayCaseOf(uint64_t seed, std::optional<Course> course) {

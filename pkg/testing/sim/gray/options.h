@@ -31,14 +31,15 @@ enum class Course {
   kFlaps,      // one member's sickness comes and goes
   kNoise,      // the same, but each bout is too short to matter
   kCopy,       // copies of the members' disks run on other machines
+  kNoMeta,     // the leader crashes while all meta servers are down
   kStorm,      // the disks stall once under clients that retry
   kOverload,   // such clients send more than the group can serve
   kDeadGroup,  // such clients use a group without a majority, beside a healthy group
 };
 // In the order of Course.
 inline constexpr std::string_view kCourseNames[] = {
-    "leader", "follower", "two",  "one-down", "old-peers", "all",       "follows",
-    "flaps",  "noise",    "copy", "storm",    "overload",  "dead-group"};
+    "leader", "follower", "two",  "one-down", "old-peers", "all",      "follows",
+    "flaps",  "noise",    "copy", "no-meta",  "storm",     "overload", "dead-group"};
 
 struct GrayOptions {
   Course course = Course::kLeader;

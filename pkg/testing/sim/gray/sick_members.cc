@@ -33,6 +33,7 @@ SickMembers::SickMembers(World& world, Cluster& cluster, const OpLog& log,
                          const std::vector<std::unique_ptr<Client>>& clients)
     : world_(world),
       group_(options_.in_meta ? cluster.meta() : cluster.shard()),
+      meta_(cluster.meta()),
       log_(log),
       clients_(clients),
       leader_(group_.leader()),
@@ -70,6 +71,8 @@ void SickMembers::RunCourse() {
       return RunBouts(seconds(3), 0);
     case Course::kCopy:
       return RunCopies();
+    case Course::kNoMeta:
+      return RunWithoutMeta();
     default:
       return RunSickLeader();
   }
@@ -157,6 +160,20 @@ void SickMembers::RunCopies() {
   }
   Pass(kRerouteTime);
   CheckSteady();
+}
+
+// Each leader stays down until its successor has served, so proxies must find another member.
+void SickMembers::RunWithoutMeta() {
+  for (const auto& server : meta_.servers()) server->Stop(End::kPowerOff);
+  for (const End how : {End::kKill, End::kPowerOff, End::kStop}) {
+    SimServer* crashed = leader_;
+    world_.loop.After(Duration(random_.Uniform(Duration(seconds(2)).count())),
+                      [crashed, how] { crashed->Stop(how); });
+    CheckServes(2 * kServicePeriod);
+    crashed->Start();
+    Pass(kRerouteTime);
+  }
+  for (const auto& server : meta_.servers()) server->Start();
 }
 
 void SickMembers::CheckSteady() {

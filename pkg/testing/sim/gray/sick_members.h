@@ -32,6 +32,7 @@ class SickMembers {
   void RunFollowing();
   void RunBouts(Duration longest, int most_changes);
   void RunCopies();
+  void RunWithoutMeta();
 
   void CheckSteady();
   void CheckServes(Duration span);
@@ -52,6 +53,7 @@ class SickMembers {
   World& world_;
   const GrayOptions& options_ = world_.scenario.lasting;
   const ServerGroup& group_;
+  const ServerGroup& meta_;
   const OpLog& log_;
   const std::vector<std::unique_ptr<Client>>& clients_;
   Random random_{world_.scenario.seed + 5};

@@ -7,7 +7,6 @@
 
 #include "absl/strings/escaping.h"
 #include "pkg/redis/table/internal_commands.h"
-#include "pkg/testing/sim/op_log.h"
 
 namespace kdb::sim {
 namespace {
@@ -69,9 +68,10 @@ routing::ReplyDone BankClient::Await(std::string shown, Then then) {
   ++under_way_;
   const uint64_t call = ++calls_;
   world_.trace.Note(name_, "b{} {}", call, shown);
-  return [this, call, shown = std::move(shown), then = std::move(then)](std::string bytes) {
+  return [this, call, began = world_.loop.Now(), shown = std::move(shown),
+          then = std::move(then)](std::string bytes) {
     world_.trace.Note(name_, "b{} -> {}", call, absl::CHexEscape(bytes.substr(0, 100)));
-    if (bytes.starts_with('-') && !IsExcused(bytes)) {
+    if (bytes.starts_with('-') && !IsExcused(began, std::string_view(bytes).substr(1))) {
       world_.Problem(fmt::format("{}{} got {}", calm_ ? "without faults, " : "", shown, bytes));
     }
     proxy_.executor().Post([this, then, connection = connection_, bytes = std::move(bytes)] {
@@ -82,10 +82,9 @@ routing::ReplyDone BankClient::Await(std::string shown, Then then) {
   };
 }
 
-bool BankClient::IsExcused(std::string_view reply) const {
-  if (MayFailWith(reply.substr(1))) return true;
-  return !calm_ && (reply.starts_with("-UNKNOWN ") || reply.starts_with("-TIMEOUT ") ||
-                    IsUpgradeReply(reply) || IsRefusedRound(world_.scenario, reply));
+bool BankClient::IsExcused(Troubles::Time began, std::string_view error) const {
+  return MayFailWith(began, error) ||
+         (!calm_ && world_.troubles.Excuses(world_.scenario, began, error));
 }
 
 }  // namespace kdb::sim

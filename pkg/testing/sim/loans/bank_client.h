@@ -49,7 +49,7 @@ class BankClient : public QueueUser {
   void Step() final;
   void Reconnect();
   routing::ReplyDone Await(std::string shown, Then then);
-  bool IsExcused(std::string_view reply) const;
+  bool IsExcused(Troubles::Time began, std::string_view error) const;
 
   routing::ClientHandle order_;
   uint64_t life_ = 0;  // of the proxy

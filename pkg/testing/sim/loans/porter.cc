@@ -72,7 +72,7 @@ void Porter::Act() {
 }
 
 // Another porter can rename a key first, or write to it between the steps of a copy.
-bool Porter::MayFailWith(std::string_view error) const {
+bool Porter::MayFailWith(Troubles::Time /*began*/, std::string_view error) const {
   return error.starts_with("ERR no such key") ||
          error.find("the copy had to start again") != std::string_view::npos;
 }

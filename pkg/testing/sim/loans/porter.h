@@ -49,7 +49,7 @@ class Porter final : public BankClient {
 
  private:
   void Act() override;
-  bool MayFailWith(std::string_view error) const override;
+  bool MayFailWith(Troubles::Time began, std::string_view error) const override;
 
   void Fill();
   void Count(const Shelf& shelf);

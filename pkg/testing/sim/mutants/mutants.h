@@ -450,6 +450,15 @@ inline constexpr Mutant kMutants[] = {
     {"late_clock_sample_counts", "a starved leader takes old samples of its peers' clocks as fresh",
      Finder::kNodeTest, 1, "RaftNodeHealth.ClockSamplesThatWaitedThroughAPauseAreDropped"},
 
+    // Availability.
+    {"silent_leader_is_kept", "a proxy waits for a silent leader while another one serves",
+     Finder::kCluster, 20, " got (UNKNOWN|TIMEOUT)",
+     "faults=power-off,freeze gap=1500ms deadline=3s batch-ops=512 shards=1 moves=0"},
+    {"leader_only_from_meta", "a proxy learns of a new leader only from the catalog",
+     Finder::kCluster, 10, "while the fault lasts", "gray=1 course=no-meta"},
+    {"portion_is_unbounded", "a handover stops all slots of a move at once", Finder::kCluster, 10,
+     "the handover from group", "moves=1 shards=2 portion=64 upgrades=0 quiet=0 faults=transfer"},
+
     // Turns at the proxy.
     {"line_is_unbounded", "every command enters the queue at once", Finder::kCluster, 10,
      "overload outlasts its cause", "gray=1 course=storm"},

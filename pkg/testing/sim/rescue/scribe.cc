@@ -14,7 +14,7 @@ std::string ProcessOf(const SimProxy& proxy) {
   return fmt::format("{}.{}", proxy.name(), proxy.life());
 }
 
-bool Scribe::MayFailWith(std::string_view error) const {
+bool Scribe::MayFailWith(Troubles::Time /*began*/, std::string_view error) const {
   return !calm() && error.starts_with("CLUSTERDOWN ");
 }
 

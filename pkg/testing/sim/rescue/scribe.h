@@ -38,7 +38,7 @@ class Scribe final : public BankClient {
 
  private:
   void Act() override;
-  bool MayFailWith(std::string_view error) const override;
+  bool MayFailWith(Troubles::Time began, std::string_view error) const override;
 
   void Append(const std::vector<size_t>& keys);
   void Get(size_t key);

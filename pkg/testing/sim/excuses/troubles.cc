@@ -1,0 +1,45 @@
+#include "pkg/testing/sim/excuses/troubles.h"
+
+namespace kdb::sim {
+namespace {
+
+bool BeganBefore(Troubles::Time began, const std::optional<Troubles::Time>& since) {
+  return !since.has_value() || began < *since;
+}
+
+// A group forgets an outcome when the session expires, when the window of replies overflows, or
+// when the group leaves the cluster. The limits of real servers are beyond the reach of a run.
+bool MayForgetOutcomes(const Scenario& scenario) {
+  const server::KvReplicaOptions real;
+  const kv::Rules& rules = scenario.replica.shard.rules;
+  return scenario.moves || scenario.replica.expiry.session_silence < real.expiry.session_silence ||
+         rules.session_window_batches < real.shard.rules.session_window_batches ||
+         rules.session_window_bytes < real.shard.rules.session_window_bytes;
+}
+
+}  // namespace
+
+bool Troubles::ExcusesSilence(const Scenario& scenario, Time began, std::string_view error) const {
+  if (!error.starts_with("UNKNOWN ") && !error.starts_with("TIMEOUT ")) return false;
+  if (Mentions(error, "no longer has the outcome")) return MayForgetOutcomes(scenario);
+  // Batches of a few ops overload a healthy cluster, and a busy group delays its users.
+  return scenario.has_tiny_batches() || served_at < began + kCommandTime;
+}
+
+bool Troubles::ExcusesUpgrade(Time began, std::string_view error) const {
+  return Mentions(error, "is not available yet") && BeganBefore(began, upgraded_since);
+}
+
+bool Troubles::ExcusesSkew(const Scenario& scenario, Time began, std::string_view error) const {
+  return scenario.Has(Fault::kClock) && Mentions(error, "clocks") &&
+         BeganBefore(began, in_step_since);
+}
+
+bool Troubles::ExcusesRefusal(const Scenario& scenario, Time began, std::string_view error) const {
+  const bool too_old = Mentions(error, "the upgrade of one is not finished") ||
+                       Mentions(error, "belongs to another shard group; nothing was");
+  return (too_old && BeganBefore(began, upgraded_since)) || ExcusesSkew(scenario, began, error) ||
+         (!scenario.rounds && Mentions(error, "CROSSSLOT "));
+}
+
+}  // namespace kdb::sim

@@ -1,0 +1,84 @@
+#include "pkg/testing/sim/excuses/troubles.h"
+
+#include <gtest/gtest.h>
+
+#include "pkg/base/check.h"
+#include "pkg/testing/sim/excuses/trouble_watch.h"
+
+namespace kdb::sim {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+class TroublesTest : public ::testing::Test {
+ protected:
+  static constexpr char kUnanswered[] = "UNKNOWN no answer for slot 7 within 10 s";
+  static constexpr char kTooNew[] = "ERR 'hexpire' is not available yet";
+  static constexpr char kSkewed[] = "ERR the clocks of two shard groups differ";
+
+  TroublesTest() { KDB_CHECK(cluster_.Boot()); }
+
+  static Scenario TwoGroups() {
+    Scenario scenario;
+    scenario.shards = 2;
+    scenario.spare_servers = 0;
+    scenario.faults = {Fault::kClock};
+    return scenario;
+  }
+
+  // Returns the time at its start.
+  Troubles::Time Pass(seconds span) {
+    const Troubles::Time began = world_.loop.Now();
+    while (world_.loop.Now() < began + span) {
+      world_.loop.RunFor(milliseconds(20));
+      watch_.Look();
+    }
+    return began;
+  }
+  bool ExcusesSilence(Troubles::Time began) const {
+    return world_.troubles.ExcusesSilence(world_.scenario, began, kUnanswered);
+  }
+  bool ExcusesSkew(Troubles::Time began) const {
+    return world_.troubles.ExcusesSkew(world_.scenario, began, kSkewed);
+  }
+
+  World world_{TwoGroups(), false};
+  Cluster cluster_{world_};
+  TroubleWatch watch_{world_, cluster_};
+};
+
+TEST_F(TroublesTest, AFailoverIsNoExcuse) {
+  Pass(seconds(10));
+  cluster_.shard().leader()->Stop(End::kKill);
+  EXPECT_FALSE(ExcusesSilence(Pass(seconds(10))));
+}
+
+TEST_F(TroublesTest, AnOutageUntilTheDeadlineIsAnExcuse) {
+  Pass(seconds(10));
+  for (const auto& server : cluster_.shard().servers()) server->Stop(End::kKill);
+  EXPECT_TRUE(ExcusesSilence(Pass(seconds(10))));
+}
+
+TEST_F(TroublesTest, AnOutageOfMetaIsNoExcuse) {
+  Pass(seconds(10));
+  for (const auto& server : cluster_.meta().servers()) server->Stop(End::kKill);
+  EXPECT_FALSE(ExcusesSilence(Pass(seconds(10))));
+}
+
+TEST_F(TroublesTest, ACommandIsTooNewOnlyBeforeTheUpgradeHasEnded) {
+  const Troubles::Time before = Pass(seconds(10));
+  EXPECT_TRUE(world_.troubles.ExcusesUpgrade(before, kTooNew));
+  EXPECT_FALSE(world_.troubles.ExcusesUpgrade(world_.loop.Now(), kTooNew));
+}
+
+TEST_F(TroublesTest, OnlyAGroupsMajorityOfWrongClocksIsAnExcuse) {
+  Pass(seconds(10));
+  cluster_.shard().servers()[0]->machine().clock.JumpWall(5000);
+  EXPECT_FALSE(ExcusesSkew(Pass(seconds(1))));
+  cluster_.shard().servers()[1]->machine().clock.JumpWall(5000);
+  EXPECT_TRUE(ExcusesSkew(Pass(seconds(1))));
+}
+
+}  // namespace
+}  // namespace kdb::sim
