@@ -406,7 +406,32 @@ def never_finalized(new, old):
     new.say("a cluster that was never finalized has stayed at its version until each finalization")
 
 
-SCENES = {"cluster": cluster, "standalone": standalone, "never-finalized": never_finalized}
+def mixed_restore(new, old):
+    """A restored cluster begins at the release of its meta servers, so its kv servers may be newer, but not older."""
+    with Deployment(old, "backed-up") as servers:
+        servers.add_group(1, "0-1023")
+        with servers.client() as client:
+            fill(client, elements=30)
+            wanted = contents(client)
+        tool = Tool(new, new.work / "mixed-store", addresses(servers.meta))
+        tool.run("create")
+    with EmptyServers(new, "mixed", (1, 1)) as target:
+        def run_old(name, kind):
+            target.kill(name)
+            target.programs[kind] = old.build / f"bin/kdb-{kind}"
+            target.start(name)
+
+        run_old("kv-2-0", "kv")
+        tool.refused(f"{target.groups[1]} runs {RELEASES[BEFORE]}", "restore", *target.flags)
+        expect("the membership records after the refusal", list(target.dir.glob("*/birth")), [])
+        run_old("meta", "meta")
+        tool.run("restore", *target.flags)
+        with target.client() as client:
+            expect_keys("restored onto both releases", contents(client), wanted)
+    new.say("a restore has refused a kv server that is older than meta, and has left all servers empty")
+
+
+SCENES = {"cluster": cluster, "standalone": standalone, "never-finalized": never_finalized, "mixed-restore": mixed_restore}
 
 
 def arguments(parser):

@@ -72,21 +72,32 @@ class Restorer {
     return shard::ReleaseAtGroups(level);
   }
 
-  // Refuses before the bootstrap, so the servers stay empty for an older backup.
+  // Refuses before the bootstrap, so the servers stay empty for another backup or release.
   absl::Status CheckReleases() {
     const shard::FeatureVersions needed = NeededRelease();
-    // Servers before 0.9.0 do not report what they support.
-    if (needed.meta < shard::kRelease09.meta) return absl::OkStatus();
     const std::vector<std::string> all = AllServers();
     const auto replies = admin_.Status(all, kChangeTimeout);
+    // A new cluster begins at the versions that all its meta servers support.
+    shard::FeatureVersions of_cluster = shard::kFinalized;
     for (size_t i = 0; i < all.size(); ++i) {
       KDB_RETURN_IF_ERROR(replies[i].status());
       const uint64_t gid = i < options_.meta.size() ? 0 : 1;
-      if (shard::Supports(gid, replies[i]->known_apply_level(), needed)) continue;
-      return absl::FailedPreconditionError(fmt::format(
-          "this backup needs servers of release {} or later, and {} runs {}. Upgrade the servers, "
-          "or restore a time before the finalization; nothing was changed",
-          needed.release, all[i], replies[i]->version()));
+      const shard::FeatureVersions runs = shard::ReleaseAt(gid, replies[i]->known_apply_level());
+      if (runs.meta < needed.meta) {
+        return absl::FailedPreconditionError(fmt::format(
+            "this backup needs servers of release {} or later, and {} runs {}. Upgrade the "
+            "servers, or restore a time before the finalization; nothing was changed",
+            needed.release, all[i], replies[i]->version()));
+      }
+      if (runs.meta >= of_cluster.meta) continue;
+      if (gid == 0) {
+        of_cluster = runs;
+      } else if (result_.cluster_id.empty()) {
+        return absl::FailedPreconditionError(fmt::format(
+            "the meta servers would begin a cluster of release {}, and {} runs {}. Start all "
+            "servers with one release; nothing was changed",
+            of_cluster.release, all[i], replies[i]->version()));
+      }
     }
     return absl::OkStatus();
   }
