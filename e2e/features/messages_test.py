@@ -58,6 +58,25 @@ def order(cluster, client):
         expect("subscribers in scripts", client.pipeline([(verb, count, 1, "b") for verb in ("EVAL", "EVAL_RO")]), [b":1"] * 2)
 
 
+def receivers(cluster, client):
+    """The leader treats few, many and very many subscriptions differently. Each script is new, so its first call counts too."""
+    client.run("FUNCTION", "LOAD", "#!lua name=news\nredis.register_function('tell', function(_, args) return redis.call('publish', args[1], 1) end)")
+    with Client(cluster.redis_ports()[0]) as crowd, subscriber(cluster, "SUBSCRIBE", "news") as _, \
+            subscriber(cluster, "PSUBSCRIBE", "n*") as _, subscriber(cluster, "SSUBSCRIBE", "{b}shard") as _:
+        for names in (0, 1000, 10_000):
+            if names:
+                crowd.pipeline([("SUBSCRIBE", f"crowd:{names}:{n}") for n in range(names)])
+            named = f"return redis.call(ARGV[1], ARGV[2], {names})"
+            for keys in ((0,), (1, "a"), (1, "b"), (2, "a", "b")):
+                calls = [("EVAL", named, *keys, "publish", channel) for channel in ("news", "night", "other")]
+                calls += [("EVAL", named, *keys, "spublish", "{b}shard"), ("FCALL", "tell", *keys, "news")]
+                expect(f"scripts on {keys} beside {names} names", client.pipeline(calls), [b":2", b":1", b":0", b":1", b":2"])
+                computed = client.run("EVAL", f"return redis.call('publish', 'ne' .. 'ws', {names})", *keys)
+                expect(f"a computed channel beside {names} names", computed, b":1" if names == 10_000 else b":2")
+                queued = [("PUBLISH", "news", 1), ("PUBLISH", "other", 1)] + [("TOUCH", key) for key in keys[1:]]
+                expect(f"a transaction on {keys}", client.pipeline([("MULTI",), *queued, ("EXEC",)])[-1][:2], [b":2", b":0"])
+
+
 def scripts_are_known(client):
     digest = hashlib.sha1(b"return 7").hexdigest()
     client.run("EVAL_RO", "return 7", 1, "a")
@@ -104,8 +123,8 @@ def messages(test):
         await_groups(cluster)
         await_rounds(cluster, ["a", "b"])
         with Client(cluster.redis_ports()[0]) as client:
-            play_all(test, [lambda: scripts_are_known(client), lambda: order(cluster, client), lambda: many_patterns(cluster, client),
-                            lambda: changes_of_leader(cluster, client)])
+            play_all(test, [lambda: scripts_are_known(client), lambda: receivers(cluster, client), lambda: order(cluster, client),
+                            lambda: many_patterns(cluster, client), lambda: changes_of_leader(cluster, client)])
 
 
 run(messages)

@@ -28,6 +28,10 @@
 #include "pkg/storage/engine.h"
 #include "pkg/storage/overlay.h"
 
+namespace kdb::redis {
+class Receivers;
+}  // namespace kdb::redis
+
 namespace kdb::exec {
 
 using SlotSet = std::bitset<shard::kSlots>;
@@ -146,6 +150,7 @@ struct Environment {
   ScriptRunner* scripts = nullptr;   // nullptr: scripts do not run here
   // Returns redis::SubscriberCounts for scripts. Unset: the log entry does not have them.
   std::optional<absl::FunctionRef<std::string()>> subscribers = {};
+  redis::Receivers* receivers = nullptr;  // for PUBLISH; nullptr: their number is not known
   Usage usage = {};
   uint8_t database = 0;
   // The name and the rules of the user that scripts run as (wire::Op). Empty: it has all rights.

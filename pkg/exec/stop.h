@@ -19,7 +19,7 @@ struct Stop {
     kFrozen,     // it needs a frozen slot or meets a lock
     kThrottled,  // it must wait for room in its database
     kCopied,     // it would change a key that is being copied
-    kDeferred,   // a script lacks its text, the subscribers or the log
+    kDeferred,   // it lacks the subscribers, or a script lacks its text or the log
     kLate,       // nobody waits for this read any more
   };
 

@@ -135,6 +135,20 @@ TEST_F(BudgetTest, AScriptCountsTheSubscribersOfItsEntry) {
   EXPECT_EQ(Read("GET n"), "$1\r\n1\r\n");
 }
 
+TEST_F(BudgetTest, ADeferredScriptTellsTheLeaderWhichSubscribersItNeeds) {
+  using Need = redis::Publishers::Need;
+  const redis::Publishers& publishers = replica_.state().publishers();
+  const wire::Op op = CommandOp("EVAL return(redis.call('publish','c',1)) 0");
+  const wire::Op silent = CommandOp("EVAL return(1) 1 k");
+  EXPECT_THAT(Stamped({silent, op}, {.subscribers = "\2"}),
+              ElementsAre(Code::kReply, Code::kDeferred));
+  EXPECT_EQ(publishers.NeedOf(op.commands[0][1]), Need::kArguments);
+  EXPECT_THAT(Stamped({op, silent}, {.subscribers = "\3"}),
+              ElementsAre(Code::kDeferred, Code::kFrozen));
+  EXPECT_EQ(publishers.NeedOf(op.commands[0][1]), Need::kAllNames);
+  EXPECT_EQ(publishers.NeedOf(silent.commands[0][1]), Need::kNothing);
+}
+
 TEST_F(BudgetTest, AScriptUsesWallTimeWhileLogTimeIsAhead) {
   const int64_t wall_s = kNoon / 1000 - 3600;
   const BatchStamp ahead{.right_from_ms =

@@ -55,7 +55,7 @@ bool HasKind(std::string_view bytes, EntryKind kind);
 struct BatchStamp {
   int64_t right_from_ms = 0;          // of its exec::LogCalendar
   uint64_t max_op_bytes = SIZE_MAX;   // of exec::Environment
-  std::string_view subscribers = {};  // redis::SubscriberCounts; empty: no script has asked lately
+  std::string_view subscribers = {};  // redis::SubscriberCounts; empty: none are known or needed
 };
 std::string EncodeBatchStamp(const BatchStamp& stamp);
 // Takes the stamp from the front of `*body`, and points into it.

@@ -22,6 +22,8 @@
 #include "pkg/kv/loans/run.h"
 #include "pkg/kv/look_ahead.h"
 #include "pkg/kv/moves/move_step.h"
+#include "pkg/redis/receivers.h"
+#include "pkg/redis/subscriber_counts.h"
 
 namespace kdb::kv {
 namespace {
@@ -195,7 +197,11 @@ absl::StatusOr<std::string> EntryExecutor::ExecuteNext(const wire::BatchHeader& 
   }
   env.calendar = exec::LogCalendar::RightFrom(stamp.right_from_ms);
   auto subscribers = [&stamp] { return std::string(stamp.subscribers); };
-  if (!stamp.subscribers.empty()) env.subscribers.emplace(subscribers);
+  const bool partial =
+      env.level >= kReceiverLevel && redis::SubscriberCounts::IsPartial(stamp.subscribers);
+  if (!stamp.subscribers.empty() && !partial) env.subscribers.emplace(subscribers);
+  redis::Receivers receivers(stamp.subscribers);
+  env.receivers = &receivers;
   wire::BatchReplyBuilder results;
   results.Start(header.session, header.seq, system_.log_time_ms);
   KDB_RETURN_IF_ERROR(RunOps(*batch, env, results));

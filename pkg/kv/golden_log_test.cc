@@ -249,11 +249,25 @@ class LogPlayer {
     if (!line.Has("op_memory")) return static_cast<void>(log_.Add(EntryKind::kBatch, batch));
     redis::SubscriberCounts counts;
     counts.Add(redis::SubscriberCounts::Kind::kChannel, "c", line.Number("subscribers", 0U));
-    const BatchStamp stamp{
-        .right_from_ms = line.Number("right_from", int64_t{0}),
-        .max_op_bytes = line.Number("op_memory", uint64_t{0}),
-        .subscribers = line.Has("subscribers") ? counts.encoded() : std::string_view()};
+    const std::string subscribers = line.Has("subscribers") ? counts.encoded() : CountsOf(line);
+    const BatchStamp stamp{.right_from_ms = line.Number("right_from", int64_t{0}),
+                           .max_op_bytes = line.Number("op_memory", uint64_t{0}),
+                           .subscribers = subscribers};
     log_.Add(EntryKind::kStampedBatch, EncodeBatchStamp(stamp) + batch);
+  }
+
+  // counts=SCOPE,KIND:NAME:SUBSCRIBERS,...
+  static std::string CountsOf(const Line& line) {
+    std::string_view rows = line.Text("counts", "");
+    if (rows.empty()) return {};
+    std::string encoded(1, static_cast<char>(Take(",", rows).front() - '0'));
+    while (!rows.empty()) {
+      std::string_view row = Take(",", rows);
+      const auto kind = static_cast<redis::SubscriberCounts::Kind>(Take(":", row).front() - '0');
+      const std::string_view name = Take(":", row);
+      redis::SubscriberCounts::AppendRow(encoded, kind, name, std::stoull(std::string(row)));
+    }
+    return encoded;
   }
 
   std::vector<wire::Op> OpsOf(const Line& line) {

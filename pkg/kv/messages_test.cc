@@ -41,7 +41,7 @@ class MessagesTest : public ReplicaTest {
 };
 
 TEST_F(MessagesTest, GoOutOnceAndInOrder) {
-  EXPECT_EQ(Exec({"PUBLISH c 1", "SET a x", "PUBLISH c 2"}), "*3\r\n:0\r\n+OK\r\n:0\r\n");
+  EXPECT_EQ(Exec({"PUBLISH c 1", "SET a x", "PUBLISH c 2"}), "*3\r\n:1\r\n+OK\r\n:1\r\n");
   EXPECT_THAT(subscribers_.Take(), ElementsAre("1", "2"));
   subscribers_.wants = false;
   Exec({"PUBLISH c 3"});

@@ -22,6 +22,7 @@
 #include "pkg/kv/savepoint.h"
 #include "pkg/redis/command.h"
 #include "pkg/redis/one_group.h"
+#include "pkg/redis/receivers.h"
 #include "pkg/redis/runs_script.h"
 #include "pkg/redis/table/cluster_rows.h"
 #include "pkg/redis/table/hold_rows.h"
@@ -456,7 +457,12 @@ absl::Status OpRunner::Execute(const redis::Command& command, const wire::Comman
   env_.max_work = MaxWork();
   const uint64_t read_before = env_.writer == nullptr ? 0 : env_.writer->meter().bytes_read();
   KDB_ASSIGN_OR_RETURN(stop_, exec::Execute(command, args, env_, reply));
-  if (redis::IsEval(command)) return absl::OkStatus();  // it has counted its steps itself
+  if (redis::IsEval(command)) {
+    if (env_.receivers != nullptr) {
+      env_.scripts->publishers().Note(args[1], env_.receivers->TakeNeed());
+    }
+    return absl::OkStatus();  // it has counted its steps itself
+  }
   const uint64_t read =
       env_.writer == nullptr ? 0 : env_.writer->meter().bytes_read() - read_before;
   exec::Spend(env_, env_.usage.work + static_cast<int64_t>(read) / exec::kBytesReadPerStep);

@@ -157,6 +157,7 @@ class ShardState final : public raftnode::StateMachine {
   ShardStats stats() const;
   exec::SlotSet owned() const;
   int64_t subscribers_asked_ms() const { return scripts_.subscribers_asked_ms(); }
+  const redis::Publishers& publishers() const { return scripts_.publishers(); }
   uint64_t undeclared_scripts() const { return scripts_.undeclared(); }
   uint64_t whole_database_calls() const { return scripts_.whole_database(); }
 

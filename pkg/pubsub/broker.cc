@@ -7,7 +7,6 @@
 #include "pkg/pubsub/limits.h"
 #include "pkg/redis/changed_keys.h"
 #include "pkg/redis/glob.h"
-#include "pkg/redis/subscriber_counts.h"
 
 namespace kdb::pubsub {
 namespace {
@@ -59,15 +58,17 @@ class Broker::Feed {
   std::deque<std::pair<uint64_t, pubsubpb::Event>> answers;
 };
 
-Broker::Broker() { CountSubscribers(); }
+Broker::Broker() = default;
 Broker::~Broker() = default;
 
-void Broker::StartTerm() {
+void Broker::StartTerm(bool is_first) {
   takes_requests_ = true;
   backlog_.emplace();
   backlog_bytes_ = 0;
   backlog_ticks_ = 0;
   feeds_handed_over_ = feeds_resumed_ = 0;
+  knows_feeds_ = is_first;
+  NoteSettled();
 }
 
 void Broker::EndTerm(pubsubpb::BrokerFrame last) {
@@ -77,6 +78,8 @@ void Broker::EndTerm(pubsubpb::BrokerFrame last) {
   ReleaseAnswers(UINT64_MAX);
   Flush();
   backlog_.reset();
+  knows_feeds_ = false;
+  NoteSettled();
   for (const auto& feed : feeds_) {
     if (std::exchange(feed->ended, true)) continue;
     feed->send(last);
@@ -88,6 +91,7 @@ void Broker::EndTerm(pubsubpb::BrokerFrame last) {
 
 void Broker::Tick() {
   if (backlog_ && ++backlog_ticks_ > kBacklogTime / kReassureEvery) backlog_.reset();
+  NoteSettled();
   HandleWaiting();
   for (const auto& feed : feeds_) {
     const uint64_t oldest = feed->asked.empty() ? 0 : feed->asked.front();
@@ -109,17 +113,18 @@ void Broker::Close(Feed* feed) {
 }
 
 void Broker::DropInterests(const Feed& feed) {
-  for (Topics& topics : topics_) {
-    absl::erase_if(topics, [&](auto& topic) {
+  for (size_t kind = 0; kind < kKinds; ++kind) {
+    absl::erase_if(topics_[kind], [&](auto& topic) {
       Takers& takers = topic.second;
       auto taker = std::find_if(takers.begin(), takers.end(),
                                 [&feed](const Taker& t) { return t.feed == &feed; });
-      if (taker != takers.end()) takers.erase(taker);
-      if (takers.empty() && &topics == &topics_[pubsubpb::PATTERN]) patterns_.Remove(topic.first);
+      if (taker == takers.end()) return false;
+      takers.erase(taker);
+      CountSubscribers(kind, topic.first, takers);
+      if (takers.empty() && kind == pubsubpb::PATTERN) patterns_.Remove(topic.first);
       return takers.empty();
     });
   }
-  CountSubscribers();
   NoteTracking();
 }
 
@@ -131,10 +136,6 @@ void Broker::Handle(Feed& feed, const pubsubpb::FeedFrame& frame) {
   if (feed.ended) return;
   feed.paused = frame.paused();
   for (const pubsubpb::Interest& interest : frame.interests()) SetInterest(feed, interest);
-  auto of_subscriber = [](const pubsubpb::Interest& interest) {
-    return interest.kind() != pubsubpb::SIGNAL;
-  };
-  if (std::ranges::any_of(frame.interests(), of_subscriber)) CountSubscribers();
   if (!frame.interests().empty()) NoteTracking();
   if (frame.resume()) {
     Replay(feed);
@@ -142,6 +143,8 @@ void Broker::Handle(Feed& feed, const pubsubpb::FeedFrame& frame) {
     feeds_handed_over_ = std::max(feeds_handed_over_, frame.feeds());
     HandleWaiting();
   }
+  knows_feeds_ |= !feed.paused;
+  NoteSettled();
   if (frame.change() != 0) AddEvent(feed, 0).set_change(frame.change());
   while (!feed.asked.empty() && feed.asked.front() <= frame.confirmed()) feed.asked.pop_front();
   feed.lagging &= !feed.asked.empty();
@@ -234,21 +237,9 @@ void Broker::NoteGap() {
   Flush();
 }
 
-void Broker::CountSubscribers() {
-  redis::SubscriberCounts counts;
-  for (size_t kind = 0; kind < pubsubpb::SIGNAL; ++kind) {
-    for (const auto& [name, takers] : topics_[kind]) {
-      if (!counts.Add(static_cast<redis::SubscriberCounts::Kind>(kind), name, Subscribers(takers)))
-        break;
-    }
-  }
-  MutexLock lock(subscribers_mu_);
-  subscribers_ = counts.encoded();
-}
-
-std::string Broker::subscribers() const {
-  MutexLock lock(subscribers_mu_);
-  return subscribers_;
+void Broker::CountSubscribers(size_t kind, const std::string& name, const Takers& takers) {
+  if (kind == pubsubpb::SIGNAL) return;
+  subscribers_.Set(static_cast<SubscriberTable::Kind>(kind), name, Subscribers(takers));
 }
 
 void Broker::SetInterest(Feed& feed, const pubsubpb::Interest& interest) {
@@ -261,7 +252,7 @@ void Broker::SetInterest(Feed& feed, const pubsubpb::Interest& interest) {
                               [&feed](const Taker& t) { return t.feed == &feed; });
     if (taker == takers.end()) taker = takers.insert(taker, {&feed, 0});
     taker->subscribers = interest.subscribers();
-    return;
+    return CountSubscribers(interest.kind(), interest.name(), takers);
   }
   auto topic = topics.find(interest.name());
   if (topic == topics.end()) return;
@@ -269,6 +260,7 @@ void Broker::SetInterest(Feed& feed, const pubsubpb::Interest& interest) {
   takers.erase(std::remove_if(takers.begin(), takers.end(),
                               [&feed](const Taker& t) { return t.feed == &feed; }),
                takers.end());
+  CountSubscribers(interest.kind(), interest.name(), takers);
   if (!takers.empty()) return;
   if (interest.kind() == pubsubpb::PATTERN) patterns_.Remove(interest.name());
   topics.erase(topic);

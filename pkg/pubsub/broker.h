@@ -13,8 +13,8 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/inlined_vector.h"
 #include "absl/functional/any_invocable.h"
-#include "pkg/base/mutex.h"
 #include "pkg/pubsub/pattern_index.h"
+#include "pkg/pubsub/subscriber_table.h"
 #include "proto/pubsub.pb.h"
 
 namespace kdb::pubsub {
@@ -36,7 +36,8 @@ class Broker {
   Broker& operator=(const Broker&) = delete;
 
   // The member leads from now on. The broker keeps its first messages for feeds that resume.
-  void StartTerm();
+  // `is_first`: the group has had no leader before, so no feed has subscribers to bring along.
+  void StartTerm(bool is_first = false);
   // The member leads no more. Requests are left for the next leader, whose entries may have
   // published earlier messages of the same clients.
   void StopRequests() { takes_requests_ = false; }
@@ -54,8 +55,7 @@ class Broker {
   // Tells every feed that messages were lost.
   void NoteGap();
 
-  // Encoded redis::SubscriberCounts.
-  std::string subscribers() const;
+  const SubscriberTable& subscribers() const { return subscribers_; }
   // Some feed takes redis::kChangedKeysSignal. It is true before that feed gets its confirmation.
   bool wants_changed_keys() const { return wants_changed_keys_.load(); }
   uint64_t published() const { return published_; }
@@ -70,7 +70,8 @@ class Broker {
 
   void SetInterest(Feed& feed, const pubsubpb::Interest& interest);
   void DropInterests(const Feed& feed);
-  void CountSubscribers();
+  void CountSubscribers(size_t kind, const std::string& name, const Takers& takers);
+  void NoteSettled() { subscribers_.SetSettled(knows_feeds_ && !AwaitsFeeds()); }
   void NoteTracking();
   template <typename Visit>
   void ForEachTopic(const pubsubpb::Message& message, Visit visit) const;
@@ -113,10 +114,10 @@ class Broker {
   int backlog_ticks_ = 0;
   uint32_t feeds_handed_over_ = 0;
   uint32_t feeds_resumed_ = 0;
+  bool knows_feeds_ = false;  // it has heard how many feeds the last leader has handed over
 
   std::atomic<bool> wants_changed_keys_ = false;
-  mutable Mutex subscribers_mu_;
-  std::string subscribers_ ABSL_GUARDED_BY(subscribers_mu_);
+  SubscriberTable subscribers_;
 };
 
 }  // namespace kdb::pubsub

@@ -148,7 +148,7 @@ void BrokerServer::SetLeading(uint64_t term) {
   if (term != 0 && term != term_) {
     if (term_ != 0) EndTermLocked(0);
     term_ = term;
-    thread_->Post([this] { broker_.StartTerm(); });
+    thread_->Post([this, term] { broker_.StartTerm(/*is_first=*/term == 1); });
   }
   if (std::exchange(leads_, term != 0) && term == 0) {
     handing_over_for_ = 0;

@@ -50,7 +50,7 @@ class BrokerServer {
   void NoteApplied(uint64_t term);
   // The term whose messages it publishes; 0: none.
   uint64_t term() const { return term_.load(std::memory_order_relaxed); }
-  std::string subscribers() const { return broker_.subscribers(); }
+  const SubscriberTable& subscribers() const { return broker_.subscribers(); }
   bool wants_changed_keys() const { return broker_.wants_changed_keys(); }
 
   // A proxy's new connection, on the loop; for net::Listener.

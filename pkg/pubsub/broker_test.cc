@@ -259,6 +259,48 @@ TEST_F(BrokerTest, RequestsWaitForTheOtherProxiesOfTheLastLeader) {
   EXPECT_THAT(a_.Take(), ElementsAre("1 receivers")) << "the other one may never come";
 }
 
+TEST_F(BrokerTest, TheTableFollowsTheSubscribersOfAllProxies) {
+  const auto table_with = [](uint64_t subscribers) {
+    redis::SubscriberCounts counts;
+    if (subscribers > 0) counts.Add(SubscriberTable::Kind::kPattern, "c*", subscribers);
+    return counts.encoded();
+  };
+  a_.Subscribe(pubsubpb::PATTERN, "c*", 2);
+  a_.Subscribe(pubsubpb::SIGNAL, "key");
+  b_.Subscribe(pubsubpb::PATTERN, "c*", 3);
+  EXPECT_EQ(broker_.subscribers().All(), table_with(5));
+  a_.Subscribe(pubsubpb::PATTERN, "c*", 0);
+  EXPECT_EQ(broker_.subscribers().All(), table_with(3));
+  b_.Leave();
+  EXPECT_EQ(broker_.subscribers().All(), table_with(0));
+  EXPECT_EQ(broker_.subscribers().bytes(), 0);
+}
+
+TEST_F(BrokerTest, ANewLeadersTableSettlesWhenTheProxiesHaveArrived) {
+  auto resume = [](FeedFrame& frame) {
+    frame.set_resume(true);
+    frame.set_feeds(2);
+  };
+  const SubscriberTable& table = broker_.subscribers();
+  broker_.StartTerm(/*is_first=*/true);
+  EXPECT_TRUE(table.settled());
+
+  broker_.StartTerm();
+  a_.Send([](FeedFrame& frame) { frame.set_paused(true); });
+  EXPECT_FALSE(table.settled());
+  a_.Send(resume);
+  EXPECT_FALSE(table.settled());
+  b_.Send(resume);
+  EXPECT_TRUE(table.settled());
+
+  broker_.StartTerm();
+  a_.Send(resume);
+  for (int i = 0; i < kHandOverPatience / kReassureEvery; ++i) broker_.Tick();
+  EXPECT_TRUE(table.settled()) << "the other one may never come";
+  broker_.EndTerm({});
+  EXPECT_FALSE(table.settled());
+}
+
 TEST(BrokerTracking, WantsChangedKeysOnlyWhileSomeProxyTakesThem) {
   const std::string signal(redis::kChangedKeysSignal);
   Broker broker;

@@ -31,11 +31,16 @@ std::optional<CountsByName> DecodeCounts(std::string_view rows, SubscriberCounts
 
 }  // namespace
 
+void SubscriberCounts::AppendRow(std::string& out, Kind kind, std::string_view name,
+                                 uint64_t subscribers) {
+  AppendLittle(out, static_cast<uint8_t>(kind));
+  AppendLengthPrefixed(out, name);
+  AppendVarint(out, subscribers);
+}
+
 bool SubscriberCounts::Add(Kind kind, std::string_view name, uint64_t subscribers) {
   if (encoded_.front() == kTooMany) return false;
-  AppendLittle(encoded_, static_cast<uint8_t>(kind));
-  AppendLengthPrefixed(encoded_, name);
-  AppendVarint(encoded_, subscribers);
+  AppendRow(encoded_, kind, name, subscribers);
   if (encoded_.size() <= kMaxBytes) return true;
   encoded_.assign(1, kTooMany);
   return false;

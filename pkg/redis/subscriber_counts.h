@@ -1,5 +1,5 @@
 // How many clients subscribe to each name, as bytes. A leader puts them into a log entry, so that
-// PUBSUB in a script gets the same answer on every replica. pkg/kv/FORMAT.md has the encoding.
+// PUBSUB and PUBLISH get the same answer on every replica. pkg/kv/FORMAT.md has the encoding.
 #pragma once
 
 #include <cstddef>
@@ -17,7 +17,21 @@ namespace kdb::redis {
 class SubscriberCounts {
  public:
   enum class Kind : uint8_t { kChannel = 0, kPattern = 1, kShardChannel = 2 };
+  // The first byte, which says which rows follow. A selection has all patterns and some channels.
+  enum Scope : char {
+    kTooMany = 0,   // none, or from kReceiverLevel on a selection; no entry can have all
+    kComplete = 1,  // all
+    // These two need kReceiverLevel. A later entry can have more.
+    kWithheld = 2,  // none
+    kSelected = 3,  // a selection
+  };
   static constexpr size_t kMaxBytes = 64 << 10;
+
+  static void AppendRow(std::string& out, Kind kind, std::string_view name, uint64_t subscribers);
+  // Whether an op that needs more than `encoded` has should be deferred.
+  static bool IsPartial(std::string_view encoded) {
+    return encoded.starts_with(kWithheld) || encoded.starts_with(kSelected);
+  }
 
   // Returns false once the names take more than kMaxBytes. The counts then answer nothing.
   bool Add(Kind kind, std::string_view name, uint64_t subscribers);
@@ -29,10 +43,7 @@ class SubscriberCounts {
                      std::span<const std::string_view> args, resp::ReplyWriter& reply);
 
  private:
-  static constexpr char kTooMany = 0;
-  static constexpr char kComplete = 1;
-
-  std::string encoded_{kComplete};
+  std::string encoded_{static_cast<char>(kComplete)};
 };
 
 }  // namespace kdb::redis

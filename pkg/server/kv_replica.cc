@@ -15,29 +15,18 @@
 #include "pkg/kv/growth.h"
 #include "pkg/kv/prefetch/prefetcher.h"
 #include "pkg/kv/wall_times.h"
-#include "pkg/redis/runs_script.h"
-#include "pkg/redis/subscriber_counts.h"
 #include "pkg/redis/table/internal_commands.h"
 #include "pkg/server/backup_source.h"
+#include "pkg/server/batch_subscribers.h"
 #include "pkg/server/limits/limit_keeper.h"
 #include "pkg/shard/feature_versions.h"
 #include "pkg/wire/batch.h"
-#include "pkg/wire/loan.h"
 
 namespace kdb::server {
 namespace {
 
 // After a script has called PUBSUB, batches with scripts carry the subscribers for this long.
 constexpr int64_t kSubscribersForMs = 5000;
-
-// A run across groups counts, because it may have a script inside.
-bool HasScripts(std::string_view batch) {
-  return !wire::AllCommands(batch, [](std::string_view name, size_t /*arguments*/) {
-    if (name == wire::kRunCommand) return false;
-    const redis::Command* command = redis::FindCommand(name);
-    return command == nullptr || !redis::IsEval(*command);
-  });
-}
 
 // For a mutant: as if this leader had kept in its memory who watches what.
 std::string WithoutWatches(std::string_view batch) {
@@ -84,7 +73,9 @@ KvReplica::KvReplica(const KvReplicaOptions& options, const catalog::BirthCertif
           "kdb_shard_growth_refused_total",
           "Commands refused because they may need space and the group's disks are nearly full")),
       read_latency_(env.metrics.AddLatency(
-          "kdb_shard_read_seconds", "Time of one read batch on the leader, including ReadIndex")) {}
+          "kdb_shard_read_seconds", "Time of one read batch on the leader, including ReadIndex")) {
+  no_subscribers_.SetSettled(true);
+}
 
 absl::Status KvReplica::Open(const catalog::BirthCertificate& birth) {
   lookups_ = std::make_unique<kv::LookupJournal>(options_.lookups, env_.engine, env_.fs,
@@ -295,15 +286,15 @@ std::string KvReplica::StampFor(std::string_view batch, const exec::LogCalendar&
   if (apply_level() < kBudgetLevel) return {};
   const int64_t asked_ms = state_->subscribers_asked_ms();
   const bool asked = asked_ms != 0 && state_->applied_log_time_ms() - asked_ms < kSubscribersForMs;
-  const std::string subscribers = asked && HasScripts(batch) ? Subscribers() : std::string();
+  const std::string subscribers =
+      SubscribersForBatch(batch, {Subscribers(), state_->publishers(), apply_level(), asked});
   return kv::EncodeBatchStamp({.right_from_ms = calendar.right_from_ms(),
                                .max_op_bytes = options_.shard.local.op_memory,
                                .subscribers = subscribers});
 }
 
-std::string KvReplica::Subscribers() const {
-  if (options_.broker == nullptr) return redis::SubscriberCounts().encoded();
-  return options_.broker->subscribers();
+const pubsub::SubscriberTable& KvReplica::Subscribers() const {
+  return options_.broker == nullptr ? no_subscribers_ : options_.broker->subscribers();
 }
 
 std::string KvReplica::Refusal(std::string_view batch, uint64_t id,

@@ -150,8 +150,7 @@ class KvReplica final : public member::Replica, public MoveSource {
 
   // Encodes what the batch's entry needs beside the batch. Empty below the level of budgets.
   std::string StampFor(std::string_view batch, const exec::LogCalendar& calendar);
-  // Encoded redis::SubscriberCounts.
-  std::string Subscribers() const;
+  const pubsub::SubscriberTable& Subscribers() const;
   std::string Refusal(std::string_view batch, uint64_t id, const absl::Status& status) const;
   // False: the node may be gone.
   bool BeginRead(const std::shared_ptr<UnderWay>& read);
@@ -195,10 +194,11 @@ class KvReplica final : public member::Replica, public MoveSource {
 
   std::atomic<raft::Term> leads_in_ = 0;  // a term; 0: in none
   LoggedMessages messages_{options_.broker};
-  std::atomic<bool> failed_ = false;   // on_fatal was called: nothing that it says counts
-  std::atomic<bool> no_room_ = false;  // for more data
-  std::atomic<int> early_pause_ = 0;   // reads that are not executed early
-  std::atomic<int> memory_pause_ = 0;  // reads that are not tried in memory
+  pubsub::SubscriberTable no_subscribers_;  // stands in for a missing broker
+  std::atomic<bool> failed_ = false;        // on_fatal was called: nothing that it says counts
+  std::atomic<bool> no_room_ = false;       // for more data
+  std::atomic<int> early_pause_ = 0;        // reads that are not executed early
+  std::atomic<int> memory_pause_ = 0;       // reads that are not tried in memory
   std::atomic<bool> disk_short_ = false;
   obs::Counter& refused_;
   obs::Counter& refused_growth_;

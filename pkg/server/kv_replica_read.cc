@@ -178,7 +178,7 @@ void KvReplica::FinishRead(const std::shared_ptr<UnderWay>& read) {
 }
 
 KvReplica::Executed KvReplica::ReadState(const UnderWay& read, kv::ExpiredKeys expired) {
-  auto subscribers = [this] { return Subscribers(); };
+  auto subscribers = [this] { return Subscribers().All(); };
   absl::StatusOr<kv::ReadResult> result =
       state_->Read(read.batch, read.id, [this] { return proposer_.NowMs(); },
                    {.expired = expired,

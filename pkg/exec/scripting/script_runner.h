@@ -13,6 +13,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "pkg/base/mutex.h"
+#include "pkg/redis/publishers.h"
 #include "pkg/script/prices/limits.h"
 #include "pkg/script/program.h"
 
@@ -50,6 +51,8 @@ class ScriptRunner {
   // after that.
   void NoteSubscribersAsked(int64_t now_ms) { subscribers_asked_ms_ = now_ms; }
   int64_t subscribers_asked_ms() const { return subscribers_asked_ms_; }
+  redis::Publishers& publishers() { return publishers_; }
+  const redis::Publishers& publishers() const { return publishers_; }
 
   // Counts scripts that used a slot which their op did not name.
   void CountUndeclared() { undeclared_.fetch_add(1, std::memory_order_relaxed); }
@@ -89,6 +92,7 @@ class ScriptRunner {
   std::atomic<uint64_t> undeclared_ = 0;
   std::atomic<uint64_t> whole_database_ = 0;
   std::atomic<int64_t> subscribers_asked_ms_ = 0;
+  redis::Publishers publishers_;
   Mutex mu_;
   std::map<std::string, Compiled, std::less<>> scripts_ ABSL_GUARDED_BY(mu_);  // by digest
   size_t bytes_ ABSL_GUARDED_BY(mu_) = 0;                                      // of their texts

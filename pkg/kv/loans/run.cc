@@ -277,7 +277,8 @@ exec::Environment RunExecutor::EnvironmentOfOps(exec::Borrowing* borrowing,
           .expiries = &expiries_,
           .outbox = &parts_.outbox,
           .scripts = &parts_.scripts,
-          .subscribers = entry_.subscribers};
+          .subscribers = entry_.subscribers,
+          .receivers = entry_.receivers};
 }
 
 // After an op that is not executed, later ops wait for it. With loans of slots, these are the ops
