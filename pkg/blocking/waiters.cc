@@ -120,6 +120,11 @@ bool Waiters::Unblock(uint64_t client, bool with_error) {
   return true;
 }
 
+void Waiters::Dismiss(uint64_t client) {
+  MutexLock lock(mu_);
+  if (EndLocked(client, Ending::kDismissed)) SettleLocked();
+}
+
 void Waiters::Drain(Clock::Duration until) {
   MutexLock lock(mu_);
   if (*self_ == nullptr) return;

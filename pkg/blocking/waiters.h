@@ -62,6 +62,8 @@ class Waiters final : public pubsub::Receiver {
   void Cancel(uint64_t client);
   // CLIENT UNBLOCK. Returns whether the client was blocked. A try under way may still serve it.
   bool Unblock(uint64_t client, bool with_error);
+  // Dismisses the client, unless its try takes an element.
+  void Dismiss(uint64_t client);
   // Returns the elements of a reply that nobody will read to their key.
   void PutBack(const Request& request, std::string_view reply) { put_backs_.Send(request, reply); }
   // Dismisses the clients whose timeout ends after `until`, and later such clients after one try.

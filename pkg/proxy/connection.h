@@ -29,6 +29,7 @@ struct ConnectionLimits {
 
 // What each may keep unread when all together have too much.
 inline constexpr size_t kFairOutput = 1 << 20;
+inline constexpr std::chrono::seconds kTransactionGrace{2};
 
 // Shared by its asynchronous operations. An idle one holds no buffer.
 class Connection : public std::enable_shared_from_this<Connection>, public routing::LineClient {
@@ -48,6 +49,9 @@ class Connection : public std::enable_shared_from_this<Connection>, public routi
   // Starts no command after the one in line, or after the end of the open transaction. Closes when
   // the client has the replies.
   void Drain();
+  // Drains this connection while the proxy goes on. A blocked command that has taken nothing gets
+  // no reply, and an open transaction has kTransactionGrace to finish.
+  void DrainAlone(CloseReason reason);
   void Close(CloseReason reason);
   const ClientInfo& info();
   // Closes it if its client stands still and holds memory that others wait for. Call it a few times
@@ -101,6 +105,7 @@ class Connection : public std::enable_shared_from_this<Connection>, public routi
   void OnWriteFailed();
   void DiscardOutput();
   bool AtRest();
+  void EndDrain();
   bool Finished() const;
   void Linger();
   void LingerOn();
@@ -138,6 +143,7 @@ class Connection : public std::enable_shared_from_this<Connection>, public routi
   bool closed_ = false;
   Clock::Duration linger_until_{};
   Clock::Duration quiet_since_{};  // while lingering_
+  CloseReason drain_reason_ = CloseReason::kDrain;
   CloseReason end_reason_ = CloseReason::kClient;
 
   friend class IoThread;

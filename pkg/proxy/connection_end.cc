@@ -50,7 +50,27 @@ bool Connection::AtRest() {
 // Some libraries reconnect unseen, and would then commit a transaction without its WATCH.
 void Connection::Drain() {
   drains_later_ = in_line() || session_.in_transaction();
-  if (!drains_later_) End(CloseReason::kDrain);
+  if (!drains_later_) EndDrain();
+}
+
+void Connection::DrainAlone(CloseReason reason) {
+  if (ended_ || closed_ || drain_reason_ != CloseReason::kDrain) return;
+  drain_reason_ = reason;
+  Retire();
+  Drain();
+  if (!drains_later_) return;
+  thread_.executor().PostAfter(kTransactionGrace, [weak = weak_from_this()] {
+    const std::shared_ptr<Connection> self = weak.lock();
+    if (self != nullptr && !self->ended_ && !self->closed_) self->EndDrain();
+  });
+}
+
+// In the drain of a whole proxy, the waiters dismiss their clients themselves.
+void Connection::EndDrain() {
+  End(drain_reason_);
+  if (drain_reason_ == CloseReason::kDrain || !session_.blocked()) return;
+  thread_.WithWaiters(
+      [id = session_.info().id](blocking::Waiters& waiters) { waiters.Dismiss(id); });
 }
 
 void Connection::End(CloseReason reason) {

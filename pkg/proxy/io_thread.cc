@@ -302,7 +302,9 @@ size_t IoThread::VisitClients(uint64_t id, const std::function<bool(Connection&)
 // A client empties its cache when its connection ends.
 void IoThread::EndTrackingClients() {
   for (const auto& [id, connection] : connections_) {
-    if (connection->session().info().tracking.on) connection->End(CloseReason::kMissedMessages);
+    if (connection->session().info().tracking.on) {
+      connection->DrainAlone(CloseReason::kMissedMessages);
+    }
   }
 }
 

@@ -118,6 +118,54 @@ TEST_F(PubsubTest, InResp3APublisherHearsItselfBeforeTheReply) {
   EXPECT_EQ(c.Read(expected.size()), expected);
 }
 
+// A subscriber in RESP3 may run any command.
+class GapTest : public PubsubTest {
+ protected:
+  GapTest() {
+    shard_.apply_level = kStreamLevel;
+    client_.Send("HELLO 3\r\nSUBSCRIBE a\r\nECHO ready\r\n");
+    while (client_.ReadLine() != "ready") {
+    }
+  }
+  // Returns when the proxy has noticed the gap.
+  void LoseMessages() {
+    Client witness(server_->port());
+    Expect(witness, "SUBSCRIBE a", kSubscribed);
+    shard_.LoseMessages();
+    EXPECT_EQ(witness.ReadAll(), "");
+  }
+
+  Client client_{server_->port()};
+};
+
+TEST_F(GapTest, ABlockedPopGetsNoReply) {
+  client_.Send("BRPOP jobs 0\r\n");
+  Client admin(server_->port());
+  for (std::string info; info.find("blocked_clients:1") == info.npos; info = admin.ReadBulk()) {
+    admin.Send("INFO clients\r\n");
+  }
+  LoseMessages();
+  EXPECT_EQ(client_.ReadAll(), "");
+}
+
+TEST_F(GapTest, AnOpenTransactionFinishesButNoLaterMessageOrCommandDoes) {
+  Expect(client_, "WATCH k", "+OK\r\n");
+  LoseMessages();
+  Client publisher(server_->port());
+  publisher.Send("PUBLISH a late\r\n");
+  EXPECT_THAT(publisher.ReadLine(), StartsWith(":"));
+  client_.Send("MULTI\r\nSET k 1\r\nEXEC\r\nSET k 2\r\n");
+  EXPECT_EQ(client_.ReadAll(), "+OK\r\n+QUEUED\r\n*1\r\n+OK\r\n");
+  EXPECT_EQ(shard_.Value("k"), "1");
+}
+
+TEST_F(GapTest, ATransactionThatStaysOpenCannotHideTheGap) {
+  Expect(client_, "WATCH k", "+OK\r\n");
+  client_.Send("BRPOP jobs 0\r\n");
+  LoseMessages();
+  EXPECT_EQ(client_.ReadAll(), "");
+}
+
 TEST_F(PubsubTest, CommandsOfAPipelineStayInOrder) {
   Client c(server_->port());
   std::string request, expected;

@@ -140,6 +140,7 @@ void Subscriber::OnReply() {
 }
 
 void Subscriber::Push(std::string_view message) {
+  if (missed_) return;
   if (held_.empty() && hold_until_ <= client_->first_pending()) return client_->Push(message);
   if (held_bytes_ + message.size() > pubsub::kMaxUnreadBytes) return client_->CutOff();
   if (held_.empty() || held_.back().until != hold_until_) held_.push_back({hold_until_});

@@ -42,7 +42,7 @@ class SubscriberClient {
   virtual void Push(std::string_view bytes) = 0;
   // Closes the connection, later.
   virtual void CutOff() = 0;
-  // Closes it once the commands that were read have their replies.
+  // Closes it by the rules of a drain, so an open transaction may finish first.
   virtual void EndAfterGap() = 0;
 };
 
@@ -86,7 +86,9 @@ class Subscriber {
 
   void Push(std::string_view message);
   void OnGap() {
-    if (subscribed()) client_->EndAfterGap();
+    if (!subscribed()) return;
+    missed_ = true;
+    client_->EndAfterGap();
   }
   void OnOutcome(const pubsub::Outcome& outcome);
 
@@ -144,6 +146,7 @@ class Subscriber {
   uint64_t hold_until_ = 0;  // for the next message
   std::list<HeldMessages> held_;
   size_t held_bytes_ = 0;
+  bool missed_ = false;  // it gets no message from after a gap, which would hide that gap
 };
 
 }  // namespace kdb::proxy

@@ -55,9 +55,9 @@ bool Session::Unblock(uint64_t number, const std::string& reply, Clock::Duration
   held_ = info_.blocked = false;
   replies_.SetBegan(number, since);
   blocked_in_ = nullptr;
-  if (reply.empty()) {  // the proxy stops; the client sends its command again on a new connection
+  if (reply.empty()) {  // dismissed: the client sends its command again on a new connection
     replies_.SetSilent(number, true);
-    connection_.End(CloseReason::kDrain);
+    if (!connection_.ended()) connection_.End(CloseReason::kDrain);
   }
   // A try that was under way when the user changed may have taken an element: the client gets it.
   const std::string denial = std::exchange(blocked_denial_, {});

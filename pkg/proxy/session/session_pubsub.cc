@@ -11,8 +11,7 @@ namespace kdb::proxy {
 
 class Session::PubsubSide final : public SubscriberClient {
  public:
-  explicit PubsubSide(Session& session)
-      : session_(session), connection_(session.connection_), thread_(session.thread_) {}
+  explicit PubsubSide(Session& session) : session_(session), connection_(session.connection_) {}
 
   uint64_t id() const override { return session_.info_.id; }
   resp::Version version() const override { return session_.info_.version; }
@@ -28,18 +27,11 @@ class Session::PubsubSide final : public SubscriberClient {
   void Push(std::string_view bytes) override { session_.Push(bytes); }
   void CutOff() override { session_.CutOff(); }
 
-  void EndAfterGap() override {
-    if (connection_.ended()) return;
-    connection_.End(CloseReason::kMissedMessages);
-    if (!session_.blocked()) return;
-    thread_.WithWaiters(
-        [id = id()](blocking::Waiters& waiters) { waiters.Unblock(id, /*with_error=*/false); });
-  }
+  void EndAfterGap() override { connection_.DrainAlone(CloseReason::kMissedMessages); }
 
  private:
   Session& session_;
   Connection& connection_;
-  IoThread& thread_;
 };
 
 void Session::Push(std::string_view bytes) {
