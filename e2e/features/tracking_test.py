@@ -98,14 +98,35 @@ def writes(scene):
 
 def own_writes(scene):
     """The leader's notice often comes after the reply, so each write is repeated."""
-    scene.client.run("FUNCTION", "LOAD", "#!lua name=own\n"
-                     "redis.register_function('add', function(keys) redis.call('incr', keys[1]) end)")
     lines = ("INCR far", "EVAL redis.call('incr',KEYS[1]) 1 far", "EVAL redis.call('incr','far') 1 {far}other", "FCALL add 1 far")
     for cache in scene.caches[:2]:
         for line in lines * 20 + ("FLUSHDB",):
             cache.get("far")
             cache.run(*line.split())
             expect(f"the writer's cache after {line}", cache.get("far"), scene.client.run("GET", "far"))
+
+
+def no_loop(scene):
+    """The keys near and far are in different groups. Each group's notices arrive in order, so a later write ends the wait."""
+    cache, writer = scene.caches[2], scene.client
+    lines = ("MSET near 1 far 1", "APPEND far 1", "GETEX near EX 1000", "PEXPIREAT far 99999999999999", "FCALL add 1 far",
+             "EVAL redis.call('incr','near')return(redis.call('get','far')) 1 far", "RENAME near far", "RPUSH near a b", "BLPOP near 0",
+             "DEL near far")
+    scene.await_fresh("the earlier writes")
+    for number, line in enumerate(lines + ("a transaction",)):
+        marks = {"{near}mark": b"%d" % number, "{far}mark": b"%d" % number}
+        for key in ("near", "far"):
+            cache.run("EXISTS", key)
+            cache.values[key] = "kept"
+        for key in marks:
+            cache.get(key)
+        cache.run(*line.split()) if line in lines else cache.transaction("SET near 1", "SET far 1")
+        for key, value in marks.items():
+            writer.run("SET", key, value)
+        wait_for("the marks", lambda m=marks: all(cache.get(key) == value for key, value in m.items()), 30, step=0.005)
+        expect(f"the cache after its own {line}", [cache.values.get(key) for key in ("near", "far")], ["kept"] * 2)
+    writer.check("DEL {near}mark {far}mark near far", b":4")
+    scene.await_fresh("another client's write")
 
 
 def undeclared_reads(scene):
@@ -167,7 +188,9 @@ def key_reports(scene):
 def tracking(test):
     with two_groups(test) as cluster, contextlib.ExitStack() as stack:
         scene = Scene(cluster, stack)
-        steps = (writes, own_writes, undeclared_reads, expiry, moved_slot, killed_leader, key_reports)
+        scene.client.run("FUNCTION", "LOAD", "#!lua name=own\n"
+                         "redis.register_function('add', function(keys) redis.call('incr', keys[1]) end)")
+        steps = (writes, no_loop, own_writes, undeclared_reads, expiry, moved_slot, killed_leader, key_reports)
         play_all(test, [lambda step=step: step(scene) for step in steps])
 
 

@@ -23,6 +23,7 @@ class ChangedKeysTest : public ::testing::Test {
     std::string names;
     for (const Outbox::Message& message : outbox_.Take()) {
       if (message.payload.empty()) return "all";
+      if (message.writer != 0) names += "by " + std::to_string(message.writer) + ": ";
       for (const std::string_view key : redis::ReadKeyList(message.payload)) {
         names.append(key).append(" ");
       }
@@ -53,6 +54,33 @@ TEST_F(ChangedKeysTest, EachWriteReportsItsKeys) {
     shard_(line);
     EXPECT_EQ(Changes(), changes) << line;
   }
+}
+
+TEST_F(ChangedKeysTest, ANoticeNamesItsWriterButAnExpiryHasNone) {
+  shard_("set key 1 px 10");
+  shard_("hset fields old 1 kept 1");
+  shard_("hpexpire fields 10 fields 1 old");
+  Changes();
+  shard_.set_now_ms(shard_.now_ms() + 10);
+  outbox_.SetWriter(7);
+  shard_("mset a 1 b 1");
+  shard_("del key");
+  shard_("hset fields old 2");
+  outbox_.SetWriter(8);
+  shard_("append a 2");
+  EXPECT_EQ(Changes(), "key fields by 7: a b key fields by 8: a ");
+}
+
+TEST_F(ChangedKeysTest, AFlushOfSomeSlotsHoldsBackNoOtherChange) {
+  outbox_.NoteFlushed(300);
+  outbox_.NoteChanged("a");
+  outbox_.PublishChanges();
+  const std::vector<Outbox::Message> messages = outbox_.Take();
+  ASSERT_EQ(messages.size(), 2);
+  EXPECT_EQ(messages[0].payload, redis::kAllKeys);
+  EXPECT_EQ(messages[0].flushed_slots, 300);
+  EXPECT_EQ(redis::ReadKeyList(messages[1].payload).at(0), "a");
+  EXPECT_EQ(Changes(), "");
 }
 
 TEST_F(ChangedKeysTest, NothingIsKeptWithoutTracking) {

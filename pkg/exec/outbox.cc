@@ -2,8 +2,11 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "pkg/redis/changed_keys.h"
 #include "pkg/redis/databases.h"
+#include "pkg/shard/slot.h"
 
 namespace kdb::exec {
 
@@ -36,20 +39,35 @@ void Outbox::Signal(uint8_t database, std::string_view key, redis::Awaited type)
     Publish({.signal = true, .channel = redis::SignalName(database, key, type), .payload = {}});
 }
 
-void Outbox::AddChanged(std::string_view key) {
-  all_changed_ |= changed_.size() + key.size() > kMaxChangedBytes;
-  if (!all_changed_) redis::AddToKeyList(changed_, key);
+void Outbox::AddChanged(std::string_view key, uint64_t writer) {
+  all_changed_ |= changed_bytes_ + key.size() > kMaxChangedBytes;
+  if (all_changed_) return;
+  std::string& keys = changed_[writer];
+  const size_t before = keys.size();
+  redis::AddToKeyList(keys, key);
+  changed_bytes_ += keys.size() - before;
+}
+
+void Outbox::PublishChanges() {
+  const auto slots = static_cast<uint32_t>(std::min<size_t>(flushed_slots_, shard::kSlots));
+  if (all_changed_ || slots > 0) {
+    AddNotice(std::string(redis::kAllKeys)).flushed_slots = all_changed_ ? 0 : slots;
+  }
+  if (!all_changed_) {
+    for (auto& [writer, keys] : changed_) AddNotice(std::move(keys)).writer = writer;
+  }
+  changed_.clear();
+  changed_bytes_ = flushed_slots_ = 0;
+  all_changed_ = false;
 }
 
 // It bypasses Publish, because the last entry may have closed the outbox.
-void Outbox::PublishChanges() {
-  if (changed_.empty() && !all_changed_) return;
-  Message message{.signal = true,
-                  .channel = std::string(redis::kChangedKeysSignal),
-                  .payload = std::exchange(changed_, {})};
-  if (std::exchange(all_changed_, false)) message.payload = redis::kAllKeys;
-  bytes_ += Cost(message.channel, message.payload);
-  messages_.push_back(std::move(message));
+Outbox::Message& Outbox::AddNotice(std::string keys) {
+  bytes_ += Cost(redis::kChangedKeysSignal, keys);
+  messages_.push_back({.signal = true,
+                       .channel = std::string(redis::kChangedKeysSignal),
+                       .payload = std::move(keys)});
+  return messages_.back();
 }
 
 void Outbox::Rewind(size_t size) {

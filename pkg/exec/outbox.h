@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -29,6 +30,9 @@ class Outbox {
     bool signal = false;         // `channel` is a redis::SignalName
     std::string channel;
     std::string payload;
+    // These two are as in pubsubpb::Message.
+    uint64_t writer = 0;
+    uint32_t flushed_slots = 0;
   };
 
   // The memory that a message takes.
@@ -55,12 +59,21 @@ class Outbox {
 
   // Sets whether some proxy wants the names of changed keys.
   void SetTracking(bool tracking) { tracking_ = tracking; }
+  // The following changes are those of this wire::Op::writer.
+  void SetWriter(uint64_t writer) { writer_ = writer; }
   // Rewind does not take these back: a needless invalidation does no harm.
   void NoteChanged(std::string_view key) {
-    if (tracking_) AddChanged(key);
+    if (tracking_) AddChanged(key, writer_);
   }
-  void NoteAllChanged() { all_changed_ |= tracking_; }
-  // Publishes the changes since the last call as one redis::kChangedKeysSignal.
+  // Call it beside NoteChanged. An expiry is not the change of the writer that comes across it.
+  void NoteExpired(std::string_view key) {
+    if (tracking_ && writer_ != 0) AddChanged(key, /*writer=*/0);
+  }
+  // Proxies add up the slots of all groups, so that one flush gives a client one invalidation.
+  void NoteFlushed(size_t slots) {
+    if (tracking_) flushed_slots_ += slots;
+  }
+  // Publishes the changes since the last call: a redis::kChangedKeysSignal for each writer.
   void PublishChanges();
 
   // For what is taken back: forgets all but the first `size` messages.
@@ -75,11 +88,15 @@ class Outbox {
   uint64_t TakeDropped() { return std::exchange(dropped_, 0); }
 
  private:
-  void AddChanged(std::string_view key);
+  void AddChanged(std::string_view key, uint64_t writer);
+  Message& AddNotice(std::string keys);
 
   bool tracking_ = false;
   bool all_changed_ = false;
-  std::string changed_;  // a key list
+  uint64_t writer_ = 0;
+  std::map<uint64_t, std::string> changed_;  // key lists, by writer
+  size_t changed_bytes_ = 0;
+  size_t flushed_slots_ = 0;
   bool open_ = false;
   uint32_t classes_ = 0;
   std::vector<Message> messages_;

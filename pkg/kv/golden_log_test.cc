@@ -311,6 +311,7 @@ class LogPlayer {
     op.may_defer = line.Number("may_defer", false);
     op.has_script_texts = line.Number("has_texts", false);
     op.reports_keys = line.Number("reports_keys", false);
+    op.writer = line.Number("writer", uint64_t{0});
     if (line.Has("continues")) op.cursor = cursor_;
     op.user = UserOf(line);
     if (line.Has("not_after")) op.not_after_ms = log_.now_ms + line.Number("not_after", int64_t{0});

@@ -110,9 +110,11 @@ absl::Status OpRunner::Run(const wire::Op& op, size_t room, wire::BatchReplyBuil
   if (op.resume && !holds_batch_) SetRefused(op, false);
   std::optional<exec::UsedKeys> used;
   if (op.reports_keys) env_.used_keys = &used.emplace();
+  if (env_.outbox != nullptr) env_.outbox->SetWriter(op.writer);
   timer_.Start();
   const absl::Status judged = Judge(op, room);
   timer_.Stop(op);
+  if (env_.outbox != nullptr) env_.outbox->SetWriter(0);
   env_.used_keys = nullptr;
   KDB_RETURN_IF_ERROR(judged);
   if (env_.usage.growth.grown.any()) KDB_RETURN_IF_ERROR(exec::ChargeGrowth(env_));

@@ -70,7 +70,8 @@ void Round::SendRun() {
     if (member.op->sent == Clock::Duration::zero()) member.op->sent = now;
     encoder.Add(*member.op, view.log_time_ms, now, /*resume=*/false, view.level);
   }
-  const std::string batch = encoder.Finish({.may_step = true, .may_borrow = true});
+  const std::string batch = encoder.Finish(
+      {.may_step = true, .may_borrow = true, .may_throttle = view.level >= kParityLevel});
   if (batch.size() + parcel_bytes_ > wire::kMaxRunBytes) return DropGuessesOrFail(kTooLargeReply);
   wire::Run run{
       .id = id_,

@@ -51,6 +51,7 @@ OpPtr NewOp(const redis::Command& command, std::span<const std::string_view> arg
   op->args.Assign(args);
   op->resp_version = static_cast<uint8_t>(mode.version);
   op->database = mode.database;
+  op->writer = mode.writer;
   if (mode.user != nullptr) op->user = *mode.user;
   op->done = std::move(done);
   if (client != nullptr) {

@@ -172,6 +172,7 @@ struct ShardOp : Ticket {
   std::weak_ptr<void> served;  // Crossing::kInner: its validated read
   Slots follows;               // from ClientOrder::Chain, when it joined its batch
   uint64_t target = 0;         // it is for this group, whichever slots that has
+  uint64_t writer = 0;         // from ClientMode
   uint8_t resp_version = 2;
   uint8_t database = 0;  // a transaction's commands and watches have their own
   Coverage coverage = Coverage::kAllGroups;

@@ -24,6 +24,7 @@ void OpEncoder::Add(const ShardOp& op, int64_t log_now_ms, Clock::Duration now, 
   scratch_.has_script_texts = scratch_.may_defer && !op.script_texts.empty();
   scratch_.bounded_reply = op.rides();
   scratch_.cursor = op.cursor;
+  scratch_.writer = op.writer != 0 && level >= kParityLevel && op.writes() ? op.writer : 0;
   const bool wants_keys = op.client && op.client->script_keys != nullptr;
   scratch_.reports_keys = level >= kStepLevel && wants_keys && op.has_command(redis::IsEval);
   scratch_.slots.assign(op.slots.begin(), op.slots.end());

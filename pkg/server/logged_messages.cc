@@ -11,6 +11,8 @@ void LoggedMessages::OnMessages(std::vector<exec::Outbox::Message> messages, uin
     if (messages[i].signal) out[i].set_kind(pubsubpb::SIGNAL);
     out[i].set_channel(std::move(messages[i].channel));
     out[i].set_payload(std::move(messages[i].payload));
+    out[i].set_writer(messages[i].writer);
+    out[i].set_flushed_slots(messages[i].flushed_slots);
   }
   broker_->Publish(std::move(out), dropped);
 }

@@ -19,6 +19,7 @@ constexpr uint8_t kStepVersion = 3;
 constexpr uint8_t kLoanVersion = 4;
 constexpr uint8_t kOrderVersion = 5;
 constexpr uint8_t kThrottleVersion = 6;
+constexpr uint8_t kWriterVersion = 7;
 constexpr uint8_t kDatabases = 16;
 
 // Offsets in the fixed head, which Finish fills in.
@@ -44,7 +45,7 @@ constexpr uint8_t kReportsKeys = 0x08;
 constexpr uint8_t kFollows = 0x10;
 constexpr uint8_t kConfined = 0x20;
 constexpr uint8_t kThrottledOp = 0x40;
-constexpr uint8_t kUnusedBit = 0x80;
+constexpr uint8_t kHasWriter = 0x80;
 
 // The fewest bytes of each repeated part: bounds what a count may claim before anything is
 // allocated.
@@ -59,6 +60,7 @@ absl::Status Malformed(std::string_view what) {
 
 // Returns the first version that can encode the op. Above version 1 the op is extended.
 uint8_t LeastVersion(const Op& op) {
+  if (op.writer != 0) return kWriterVersion;
   if (op.throttled) return kThrottleVersion;
   if (!op.follows.empty() || op.confined) return kOrderVersion;
   if (!op.cursor.empty() || op.reports_keys) return kStepVersion;
@@ -129,12 +131,15 @@ bool ReadDatabase(StrictReader& in, uint8_t* database) {
 // Puts the op's real kind into `*bits`.
 bool ReadExtension(StrictReader& in, uint8_t* bits, Op* op) {
   const auto more = in.Little<uint8_t>();
-  if ((more & kUnusedBit) != 0) return false;
   *bits = (*bits & ~kKindMask) | (more & kKindMask);
   op->user = in.LengthPrefixed();
   op->reports_keys = (more & kReportsKeys) != 0;
   op->confined = (more & kConfined) != 0;
   op->throttled = (more & kThrottledOp) != 0;
+  if ((more & kHasWriter) != 0) {
+    op->writer = in.Little<uint64_t>();
+    if (op->writer == 0) return false;
+  }
   if ((more & kFollows) != 0) {
     ReadSlots(in, &op->follows);
     if (op->follows.empty()) return false;
@@ -176,6 +181,7 @@ bool AllCommandsOfOp(StrictReader& in, CommandTest holds, ArgumentTest holds_for
   if (extended) {
     const auto more = in.Little<uint8_t>();
     in.LengthPrefixed();
+    if ((more & kHasWriter) != 0) in.Little<uint64_t>();
     if ((more & kFollows) != 0) SkipSlots(in);
     if ((more & kHasCursor) != 0) in.LengthPrefixed();
   }
@@ -217,8 +223,10 @@ void BatchBuilder::AddOp(const Op& op) {
     if (!op.follows.empty()) more |= kFollows;
     if (op.confined) more |= kConfined;
     if (op.throttled) more |= kThrottledOp;
+    if (op.writer != 0) more |= kHasWriter;
     AppendLittle(body_, more);
     AppendLengthPrefixed(body_, op.user);
+    if (op.writer != 0) AppendLittle(body_, op.writer);
     if (!op.follows.empty()) AppendSlots(body_, op.follows);
     if (!op.cursor.empty()) AppendLengthPrefixed(body_, op.cursor);
     least_version_ = std::max(least_version_, version);
@@ -264,7 +272,7 @@ std::string BatchBuilder::Finish(const BatchHeader& header) {
 absl::StatusOr<BatchHeader> DecodeBatchHeader(std::string_view bytes) {
   if (bytes.size() < kHeadBytes) return Malformed("shorter than its head");
   auto version = static_cast<uint8_t>(bytes[0]);
-  if (version < kVersion || version > kThrottleVersion) {
+  if (version < kVersion || version > kWriterVersion) {
     return Malformed(fmt::format("version {} is unknown", version));
   }
   BatchHeader header;
@@ -278,6 +286,7 @@ absl::StatusOr<BatchHeader> DecodeBatchHeader(std::string_view bytes) {
 }
 
 uint32_t LevelOfBatch(std::string_view bytes) {
+  if (bytes.starts_with(static_cast<char>(kWriterVersion))) return kParityLevel;
   if (bytes.starts_with(static_cast<char>(kThrottleVersion))) return kThrottleLevel;
   if (bytes.starts_with(static_cast<char>(kOrderVersion))) return kOrderLevel;
   if (bytes.starts_with(static_cast<char>(kLoanVersion))) return kLoanLevel;

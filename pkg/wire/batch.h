@@ -56,6 +56,9 @@ struct Op {
   bool confined = false;
   // The leader took its commands out, and apply answers kThrottled. It needs may_throttle.
   bool throttled = false;
+  // The leader's notices of the op's changes carry this number, for NOLOOP. It decides no result.
+  // Any but 0 needs may_throttle, and makes the batch version 7, which needs kParityLevel.
+  uint64_t writer = 0;
 
   uint8_t database(size_t command) const {
     return command < databases.size() ? databases[command] : 0;

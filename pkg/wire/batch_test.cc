@@ -202,9 +202,24 @@ TEST(BatchTest, AThrottledOpNeedsVersionSix) {
   while (--bytes[0] > 0) EXPECT_FALSE(DecodeBatch(bytes).ok());
 }
 
+TEST(BatchTest, AWriterNeedsVersionSeven) {
+  Op op;
+  op.commands = {{"del", "a"}};
+  op.follows = {3};
+  op.writer = 1ULL << 60;
+  BatchBuilder builder;
+  builder.AddOp(op);
+  std::string bytes = builder.Finish({.may_step = true, .may_borrow = true, .may_throttle = true});
+  EXPECT_EQ(LevelOfBatch(bytes), kParityLevel);
+  EXPECT_EQ(DecodeBatch(bytes).value().ops.at(0).writer, op.writer);
+  EXPECT_EQ(Reencoded(DecodeBatch(bytes).value()), bytes);
+  EXPECT_TRUE(AllCommands(bytes, [](std::string_view name, size_t) { return name == "del"; }));
+  while (--bytes[0] > 0) EXPECT_FALSE(DecodeBatch(bytes).ok());
+}
+
 TEST(BatchTest, UnknownVersionIsRefused) {
   std::string bytes = RichBatch();
-  bytes[0] = 7;
+  bytes[0] = 8;
   EXPECT_TRUE(absl::IsInvalidArgument(DecodeBatchHeader(bytes).status()));
   EXPECT_TRUE(absl::IsInvalidArgument(DecodeBatch(bytes).status()));
 }

@@ -129,7 +129,10 @@ absl::Status Flush(Call& call) {
       redis::WholeDatabases(call.command, call.args, call.env.database);
   if (MeetsLoan(call, databases)) return ClientError("ERR a slot is lent");
   ++*call.env.rev;
-  if (call.env.outbox != nullptr) call.env.outbox->NoteAllChanged();
+  if (call.env.outbox != nullptr) {
+    // Only database 0 spans groups.
+    call.env.outbox->NoteFlushed(databases[0] ? call.env.owned.count() : shard::kSlots);
+  }
   for (uint8_t database = 0; database < redis::kDatabases; ++database) {
     if (!databases[database]) continue;
     KDB_RETURN_IF_ERROR(FlushDatabase(call.env, database));

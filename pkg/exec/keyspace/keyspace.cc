@@ -47,6 +47,7 @@ absl::Status Keyspace::FindForWrite(std::string_view key, uint8_t database, Entr
   if (entry->found_ && Expired(entry->head_)) {
     Rev();
     Erase(*entry, entry->head_.rev);
+    if (env_.outbox != nullptr) env_.outbox->NoteExpired(key);
     if (entry->head_.expire_ms.value_or(kNoExpiry) <= HiddenUntil(env_)) {
       Tell(redis::kExpiredEvents, "expired", *entry);
     } else {

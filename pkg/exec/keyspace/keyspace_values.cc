@@ -71,6 +71,7 @@ void Keyspace::Save(Collection& collection, std::string_view event) {
   status_.Update(collection.tree_.Save(&payload));
   if (collection.deleted_expired_ > 0) {
     Tell(redis::kHashEvents, "hexpired", entry);
+    if (env_.outbox != nullptr) env_.outbox->NoteExpired(entry.user_key_);
     status_.Update(CountExpiredFields(env_, collection.deleted_expired_));
   }
   const bool continues = entry.found_ && !collection.replaces_;

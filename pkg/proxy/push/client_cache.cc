@@ -115,6 +115,7 @@ void ClientCache::OnScript(const redis::Command& command, Args args, uint64_t nu
       script_reads_.emplace(number, tracker_.BeginScript());
     }
   }
+  if (options_.no_loop) reads_end_ = number + 1;  // as in OnWrite
   if (!SendsOwnChanges()) return;
   OwnChange& change = own_changes_[number];
   change.has_script = true;
@@ -128,7 +129,7 @@ void ClientCache::OnWrite(const redis::Command& command, Args args, uint64_t num
   if (options_.no_loop) {
     // A NOLOOP client may cache what it writes, so invalidations wait for the reply as for a read.
     if ((command.flags & redis::kBlocking) == 0) reads_end_ = number + 1;
-    if (!queued) SkipChange(command, args, number);
+    if (!queued && writer_ == 0) SkipChange(command, args, number);
     return;
   }
   // A script under way may yet report that it has read the key.
@@ -162,7 +163,7 @@ void ClientCache::TrackScriptReads(const redis::ScriptKeys& keys) {
   if (keys.incomplete) return Invalidate(redis::kAllKeys);
   const Tracker::Moment since = script_reads_.begin()->second;
   for (const std::string_view key : redis::ReadKeyList(keys.read)) {
-    if (!tracker_.ChangedSince(since, key)) {
+    if (!tracker_.ChangedSince(since, key, member_)) {
       tracker_.NoteRead(member_, key);
       continue;
     }
@@ -177,6 +178,8 @@ void ClientCache::NoteChanged(uint64_t number) { skipped_.erase(number); }
 
 void ClientCache::OnReply(uint64_t number, std::string_view reply) {
   if (script_reads_.erase(number) > 0) tracker_.EndScript();
+  // The write may yet happen, after the client has read the key again.
+  if (writer_ != 0 && reply.starts_with("-UNKNOWN")) writer_ = tracker_.NewWriter(member_);
   EndSkip(number, reply);
   EndOwnChange(number, reply);
 }

@@ -47,6 +47,12 @@ class ClientCache {
 
   // Call it when the options have changed.
   void AddPrefixes();
+  // The groups take writers from now on, so NOLOOP covers every write.
+  void NameWrites() {
+    if (writer_ == 0) writer_ = tracker_.NewWriter(member_);
+  }
+  // For the client's next command (wire::Op::writer).
+  uint64_t writer() const { return options_.no_loop ? writer_ : 0; }
   // Call it before the command starts. For a `queued` command, `number` is that of EXEC.
   void OnCommand(const redis::Command& command, Args args, uint64_t number, bool queued);
   // Takes a group's report, which comes before the reply of its script or transaction.
@@ -66,7 +72,8 @@ class ClientCache {
 
     bool operator==(const Held&) const = default;
   };
-  // A write whose change the tracker will withhold: with NOLOOP, or to send it only once.
+  // A write whose change the tracker will withhold: to send it only once, or with NOLOOP while the
+  // groups take no writers.
   struct SkippedWrite {
     std::string key;
     bool replies_count;  // it has changed nothing if it replies 0
@@ -104,6 +111,7 @@ class ClientCache {
   const TrackingOptions& options_;
   Tracker::Invalidate send_;
   const Tracker::Member member_;
+  uint64_t writer_ = 0;
   std::vector<int> positions_;  // scratch
   uint64_t first_pending_ = 0;
   uint64_t reads_end_ = 0;  // the number after that of the newest tracked read

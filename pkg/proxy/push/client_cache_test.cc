@@ -35,6 +35,10 @@ class ClientCacheTest : public ::testing::Test, private pubsub::Uplink {
       cache_.OnReply(first_, reply);
       cache_.OnSent(++first_);
     }
+    uint64_t Writer() {
+      cache_.NameWrites();
+      return cache_.writer();
+    }
     void NoteChanged() { cache_.NoteChanged(first_); }
     // The group reports the keys of a script, which are separated by spaces.
     void Report(std::string_view read, std::string_view written = {}, bool incomplete = false) {
@@ -69,8 +73,11 @@ class ClientCacheTest : public ::testing::Test, private pubsub::Uplink {
     tracker_.Deliver({std::move(happening)});
     loop_.RunFor(std::chrono::milliseconds(1));
   }
-  void Change(const std::vector<std::string_view>& keys) {
+  void Change(const std::vector<std::string_view>& keys, uint64_t writer = 0,
+              uint32_t flushed_slots = 0) {
     auto message = std::make_shared<pubsubpb::Message>();
+    message->set_writer(writer);
+    message->set_flushed_slots(flushed_slots);
     message->set_kind(pubsubpb::SIGNAL);
     message->set_channel(std::string(redis::kChangedKeysSignal));
     for (const std::string_view key : keys) redis::AddToKeyList(*message->mutable_payload(), key);
@@ -334,6 +341,60 @@ TEST_F(ClientCacheTest, WithNoLoopALaterChangeFollowsTheReplyOfTheOwnWrite) {
   EXPECT_EQ(client.Heard(), "");
   client.Finish();
   EXPECT_EQ(client.Heard(), "[a]");
+}
+
+TEST_F(ClientCacheTest, NoLoopWithholdsExactlyTheChangesOfItsWriter) {
+  Caching client(tracker_, {.no_loop = true});
+  Caching other(tracker_, {.broadcast = true, .no_loop = true, .prefixes = {""}});
+  const uint64_t own = client.Writer();
+  client.Run("mget a b");
+  client.Run("set b 1");
+  Change({"a", "a", "b"}, own);
+  EXPECT_EQ(client.Heard(), "");
+  EXPECT_EQ(other.Heard(), "[a b]");
+  Change({"a"}, other.Writer());
+  Change({"b"});
+  EXPECT_EQ(client.Heard(), "[a][b]");
+  EXPECT_EQ(other.Heard(), "[b]");
+  client.options.no_loop = false;
+  EXPECT_EQ(client.Writer(), 0);
+}
+
+TEST_F(ClientCacheTest, AScriptsOwnChangeHidesNoChangeThatOvertakesItsReport) {
+  Caching client(tracker_, {.no_loop = true});
+  const uint64_t own = client.Writer();
+  client.Start("eval x 0");
+  Change({"before"});
+  Change({"before", "before", "own", "after"}, own);
+  Change({"after"});
+  client.Report("before own after");
+  client.Finish();
+  EXPECT_EQ(client.Heard(), "[before][after]");
+}
+
+TEST_F(ClientCacheTest, NoLoopDoesNotWithholdAWriteOfUnknownOutcome) {
+  Caching client(tracker_, {.no_loop = true});
+  const uint64_t own = client.Writer();
+  client.Start("set a 1");
+  client.Finish("-UNKNOWN\r\n");
+  client.Run("get a");
+  Change({"a"}, own);
+  EXPECT_EQ(client.Heard(), "[a]");
+}
+
+TEST_F(ClientCacheTest, AFlushOfSeveralGroupsInvalidatesOnceAfterTheLast) {
+  Caching client(tracker_, {});
+  for (int flush = 0; flush < 2; ++flush) {
+    Change({}, 0, 1000);
+    EXPECT_EQ(client.Heard(), "");
+    Change({}, 0, 24);
+    EXPECT_EQ(client.Heard(), "[]");
+  }
+  loop_.RunFor(kFlushPatience);
+  EXPECT_EQ(client.Heard(), "");
+  Change({}, 0, 1000);
+  loop_.RunFor(kFlushPatience);
+  EXPECT_EQ(client.Heard(), "[]") << "the other group may never flush";
 }
 
 TEST_F(ClientCacheTest, TheLastClientTakesEverythingWithIt) {

@@ -6,6 +6,7 @@
 #include <variant>
 
 #include "pkg/redis/changed_keys.h"
+#include "pkg/shard/slot.h"
 
 namespace kdb::proxy {
 namespace {
@@ -37,6 +38,7 @@ Tracker::Member Tracker::Join(Invalidate invalidate, Joined joined) {
 
 void Tracker::Leave(Member member) {
   const auto client = clients_.extract(member);
+  writers_.erase(client.mapped().writer);
   for (const std::string& prefix : client.mapped().prefixes) {
     const auto entry = prefixes_.find(prefix);
     entry->second.erase(member);
@@ -90,17 +92,31 @@ void Tracker::EndScript() {
   if (--scripts_ == 0) recent_.clear();
 }
 
-bool Tracker::ChangedSince(Moment since, std::string_view key) const {
-  const auto change = recent_.find(HashOf(key));
-  return since < (change == recent_.end() ? forgotten_ : change->second);
+bool Tracker::ChangedSince(Moment since, std::string_view key, Member member) const {
+  const auto found = recent_.find(HashOf(key));
+  if (found == recent_.end()) return since < forgotten_;
+  const RecentChange& change = found->second;
+  return since < (change.author == member ? change.last_of_others : change.last);
 }
 
-void Tracker::Remember(uint64_t hash) {
+void Tracker::Remember(uint64_t hash, Member author) {
   if (recent_.size() >= kMaxRecentChanges) {
     recent_.clear();
     forgotten_ = now_;
   }
-  recent_[hash] = ++now_;
+  RecentChange& change = recent_.try_emplace(hash, RecentChange{.last = forgotten_}).first->second;
+  if (change.author != author) change.last_of_others = change.last;
+  change.author = author;
+  change.last = ++now_;
+}
+
+// The seed differs among all threads of all proxies, so no other tracker has this number.
+uint64_t Tracker::NewWriter(Member member) {
+  uint64_t& writer = clients_.at(member).writer;
+  writers_.erase(writer);
+  writer = HashOf(std::to_string(++writers_made_)) | 1;
+  writers_.emplace(writer, member);
+  return writer;
 }
 
 void Tracker::AddPrefix(Member member, const std::string& prefix) {
@@ -139,7 +155,7 @@ void Tracker::Deliver(std::vector<pubsub::Happening> happenings) {
 
 void Tracker::Take(const pubsub::Happening& happening) {
   if (const auto* message = std::get_if<pubsub::MessageRef>(&happening)) {
-    return OnChanged((*message)->payload());
+    return OnChanged(**message);
   }
   const auto* outcome = std::get_if<pubsub::Outcome>(&happening);
   if (outcome == nullptr) return InvalidateAll(/*also_broadcast=*/true);
@@ -149,14 +165,17 @@ void Tracker::Take(const pubsub::Happening& happening) {
   joined(outcome->error.empty() && outcome->upgrading == 0);
 }
 
-void Tracker::OnChanged(std::string_view list) {
-  const std::vector<std::string_view> keys = redis::ReadKeyList(list);
+void Tracker::OnChanged(const pubsubpb::Message& notice) {
+  if (notice.flushed_slots() != 0) return OnFlushed(notice.flushed_slots());
+  const std::vector<std::string_view> keys = redis::ReadKeyList(notice.payload());
   if (keys.empty()) return InvalidateAll(/*also_broadcast=*/true);
+  const auto writer = writers_.find(notice.writer());
+  const Member author = writer == writers_.end() ? 0 : writer->second;
   Matches matches;
   for (const std::string_view key : keys) {
     const uint64_t hash = HashOf(key);
-    if (scripts_ > 0) Remember(hash);
-    const Members skipping = TakeSkips(hash);
+    if (scripts_ > 0) Remember(hash, author);
+    const Members skipping = TakeSkips(hash, author);
     InvalidateReaders(key, hash, skipping);
     MatchPrefixes(key, skipping, matches);
   }
@@ -169,14 +188,27 @@ void Tracker::OnChanged(std::string_view list) {
   }
 }
 
-Tracker::Members Tracker::TakeSkips(uint64_t hash) {
-  const auto entry = skips_.find(hash);
-  if (entry == skips_.end()) return {};
+// A client must not empty its cache before the last group has flushed, or it could cache that
+// group's keys again. Slots of different flushes may add up, and then the timer covers the rest.
+void Tracker::OnFlushed(uint32_t slots) {
+  const bool is_first = flushed_slots_ == 0;
+  flushed_slots_ += slots;
+  if (flushed_slots_ >= shard::kSlots) return InvalidateAll(/*also_broadcast=*/true);
+  if (!is_first) return;
+  parts_.executor.PostAfter(kFlushPatience, [this, flush = ++flushes_] {
+    if (flush == flushes_ && flushed_slots_ > 0) InvalidateAll(/*also_broadcast=*/true);
+  });
+}
+
+Tracker::Members Tracker::TakeSkips(uint64_t hash, Member author) {
   Members skipping, later;
+  if (author != 0) skipping.push_back(author);
+  const auto entry = skips_.find(hash);
+  if (entry == skips_.end()) return skipping;
   for (const Member member : entry->second) {
     (HasMember(skipping, member) ? later : skipping).push_back(member);
   }
-  skip_count_ -= skipping.size();
+  skip_count_ -= entry->second.size() - later.size();
   entry->second = std::move(later);
   if (entry->second.empty()) skips_.erase(entry);
   return skipping;
@@ -218,7 +250,7 @@ void Tracker::InvalidateAll(bool also_broadcast) {
   ClearReaders();
   if (also_broadcast) {
     skips_ = decltype(skips_)();
-    skip_count_ = 0;
+    skip_count_ = flushed_slots_ = 0;
   }
   for (auto& [member, client] : clients_) {
     if (also_broadcast || client.prefixes.empty()) client.invalidate(redis::kAllKeys);

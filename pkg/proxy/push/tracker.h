@@ -5,6 +5,7 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -29,6 +30,8 @@ namespace kdb::proxy {
 inline constexpr size_t kMaxTrackedItems = 1'000'000;
 // The changed keys that one thread remembers for scripts under way.
 inline constexpr size_t kMaxRecentChanges = 65'536;
+// A flush invalidates all keys when its last group has reported it, or this long after the first.
+inline constexpr std::chrono::milliseconds kFlushPatience{250};
 
 // Not thread-safe, but for Deliver.
 class Tracker final : public pubsub::Receiver {
@@ -65,8 +68,12 @@ class Tracker final : public pubsub::Receiver {
   // From now on the member gets every change of a key with this prefix.
   void AddPrefix(Member member, const std::string& prefix);
 
-  // Withholds the key's next change from the member, which is about to write it. That change may
-  // be another client's. Then the member gets its own change instead, which follows.
+  // Returns a number for the member's writes (wire::Op::writer), in place of its last one. The
+  // member gets no change that a leader reports under this number.
+  uint64_t NewWriter(Member member);
+
+  // For a write without such a number: withholds the key's next change from the member. That change
+  // may be another client's. Then the member gets its own change instead, which follows.
   // Returns false if there is no room.
   bool SkipChange(Member member, std::string_view key);
   // Takes a SkipChange back. Returns false if a change has already been withheld.
@@ -77,8 +84,9 @@ class Tracker final : public pubsub::Receiver {
   using Moment = uint64_t;
   Moment BeginScript();
   void EndScript();
-  // It may be true in error. `since` is that of a script that has not ended.
-  bool ChangedSince(Moment since, std::string_view key) const;
+  // It may be true in error. `since` is that of a script that has not ended. Changes under
+  // the member's writer do not count.
+  bool ChangedSince(Moment since, std::string_view key, Member member) const;
 
   void Deliver(std::vector<pubsub::Happening> happenings) override;
 
@@ -88,6 +96,12 @@ class Tracker final : public pubsub::Receiver {
     Invalidate invalidate;
     Joined joined;
     std::vector<std::string> prefixes = {};
+    uint64_t writer = 0;
+  };
+  struct RecentChange {
+    Moment last = 0;
+    Member author = 0;          // of the last change; 0: not known
+    Moment last_of_others = 0;  // the last change that is not that member's
   };
   // By member and prefix.
   using Matches = std::map<std::pair<Member, std::string_view>, std::vector<std::string_view>>;
@@ -95,12 +109,13 @@ class Tracker final : public pubsub::Receiver {
   uint64_t HashOf(std::string_view key) const { return SipHash24(seed_, key); }
   void Announce(uint64_t waiter, bool more);
   void Take(const pubsub::Happening& happening);
-  void OnChanged(std::string_view list);
-  // Returns the members that skip this change.
-  Members TakeSkips(uint64_t hash);
+  void OnChanged(const pubsubpb::Message& notice);
+  void OnFlushed(uint32_t slots);
+  // Returns the members that skip this change. Its `author` does so without a SkipChange.
+  Members TakeSkips(uint64_t hash, Member author);
   void InvalidateReaders(std::string_view key, uint64_t hash, const Members& skipping);
   void MatchPrefixes(std::string_view key, const Members& skipping, Matches& matches) const;
-  void Remember(uint64_t hash);
+  void Remember(uint64_t hash, Member author);
   void InvalidateKey(Member member, std::string_view key);
   void InvalidateAll(bool also_broadcast);
   void ClearReaders();
@@ -111,17 +126,21 @@ class Tracker final : public pubsub::Receiver {
   const SipKey seed_;
   Member last_member_ = 0;
   absl::flat_hash_map<Member, Client> clients_;
+  uint64_t writers_made_ = 0;
+  absl::flat_hash_map<uint64_t, Member> writers_;
+  size_t flushed_slots_ = 0;  // since all keys were last invalidated
+  uint64_t flushes_ = 0;      // that have waited for other groups
   // By the hash of the key, and sorted. Members that left stay until the key changes.
   absl::flat_hash_map<uint64_t, Members> readers_;
   size_t items_ = 0;                              // in readers_
   absl::flat_hash_map<uint64_t, Members> skips_;  // a member is there once for each SkipChange
   size_t skip_count_ = 0;
   std::map<std::string, std::set<Member>, std::less<>> prefixes_;
-  std::map<size_t, size_t> prefix_lengths_;       // how many of prefixes_ have each length
-  size_t scripts_ = 0;                            // under way
-  Moment now_ = 0;                                // counts the changes that were remembered
-  Moment forgotten_ = 0;                          // recent_ lacks the changes up to this one
-  absl::flat_hash_map<uint64_t, Moment> recent_;  // the last change, by the hash of the key
+  std::map<size_t, size_t> prefix_lengths_;             // how many of prefixes_ have each length
+  size_t scripts_ = 0;                                  // under way
+  Moment now_ = 0;                                      // counts the changes that were remembered
+  Moment forgotten_ = 0;                                // recent_ lacks the changes up to this one
+  absl::flat_hash_map<uint64_t, RecentChange> recent_;  // by the hash of the key
 };
 
 }  // namespace kdb::proxy

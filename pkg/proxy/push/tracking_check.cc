@@ -14,6 +14,7 @@ void TrackingCheck::Check(Clock::Duration now, std::function<void(bool ok)> done
 }
 
 void TrackingCheck::Turn(Clock::Duration now) {
+  if (passed()) LookForWriters();
   const bool overdue = !waiters_.empty() && now - waiting_since_ >= kPatience;
   if (!overdue && state_ != State::kTrusted) return;
   Settle(KnowsOldGroup() ? State::kUnknown : State::kTrusted);
@@ -52,7 +53,14 @@ bool TrackingCheck::KnowsOldGroup() const {
   return false;
 }
 
+void TrackingCheck::LookForWriters() {
+  for (shard::Slot slot = 0; slot < shard::kSlots && !names_writers_; ++slot) {
+    names_writers_ = router_.ViewOf(router_.OwnerOf(slot)).level >= kParityLevel;
+  }
+}
+
 void TrackingCheck::Settle(State state) {
+  LookForWriters();
   if (std::exchange(state_, state) == State::kTrusted && !passed()) end_caches_();
   for (const auto& done : std::exchange(waiters_, {})) done(passed());
 }

@@ -29,6 +29,8 @@ class TrackingCheck {
   void Check(Clock::Duration now, std::function<void(bool ok)> done);
   // Whether a check has passed, and no group has disproved it since.
   bool passed() const { return state_ != State::kUnknown; }
+  // Whether some group takes writers (wire::Op::writer). The others then do within a second.
+  bool names_writers() const { return names_writers_; }
   // Call it several times a second.
   void Turn(Clock::Duration now);
   // It sends no more questions, so that the router can become idle.
@@ -40,12 +42,14 @@ class TrackingCheck {
   void Ask();
   void OnReplies(const routing::GroupReplies& replies);
   bool KnowsOldGroup() const;
+  void LookForWriters();
   void Settle(State state);
 
   routing::Router& router_;
   const std::function<void()> end_caches_;
   routing::ClientHandle order_;
   State state_ = State::kUnknown;
+  bool names_writers_ = false;
   bool asking_ = false;
   bool stopped_ = false;
   std::vector<std::function<void(bool)>> waiters_;

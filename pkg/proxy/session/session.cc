@@ -318,7 +318,7 @@ void Session::RunRouted(const redis::Command& command, const resp::Args& args) {
                                      Complete(number, std::move(reply));
                                    });
   }
-  if (info_.tracking.no_loop && HidesNewScores(command, args)) {
+  if (info_.tracking.no_loop && tracking_.writer() == 0 && HidesNewScores(command, args)) {
     auto counted = [this, number](std::string reply) {
       ZaddOutcome outcome = OutcomeOfCountedZadd(std::move(reply));
       if (outcome.changed) tracking_.NoteChanged(number);

@@ -117,7 +117,11 @@ class Session {
   // Answers the client's mistake. Nothing of an open transaction will run.
   void Reject(const redis::Command* command, std::string_view error);
   void Refuse(const redis::Command* command, std::string_view error);
-  routing::ClientMode mode() const { return {info_.version, info_.database}; }
+  routing::ClientMode mode() const {
+    routing::ClientMode mode{info_.version, info_.database};
+    mode.writer = tracking_.writer();
+    return mode;
+  }
 
   uint64_t OpenReply(const redis::Command* command);
   void NextReplyMode();

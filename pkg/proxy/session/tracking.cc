@@ -75,6 +75,7 @@ void Tracking::Close() {
 void Tracking::TrackCommand(const redis::Command& command, ClientCache::Args args, uint64_t number,
                             const Transaction& transaction) {
   TrackingOptions& tracking = info_.tracking;
+  if (tracking.no_loop && thread_.tracking_check().names_writers()) cache_->NameWrites();
   if (command.name == "exec") {
     const std::span<const routing::QueuedCommand> all = transaction.queued();
     // A queued CLIENT CACHING runs after the reads. Tracking too many keys does no harm.

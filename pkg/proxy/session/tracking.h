@@ -43,6 +43,8 @@ class Tracking {
   bool BreakRedirect(uint64_t target);
 
   bool active() const { return cache_ != nullptr; }
+  // For the command that OnCommand has just seen.
+  uint64_t writer() const { return active() ? cache_->writer() : 0; }
 
   // Call it before the command starts. `transaction` is the client's, for EXEC and WATCH.
   void OnCommand(const redis::Command& command, ClientCache::Args args, uint64_t number,

@@ -102,6 +102,7 @@ OpPtr NewPart(const ShardOp& whole) {
   part->command = whole.command;
   part->resp_version = whole.resp_version;
   part->database = whole.database;
+  part->writer = whole.writer;
   part->client = whole.client;
   part->number = whole.number;
   part->nth_step = whole.nth_step;
