@@ -55,7 +55,7 @@ void Redirects::Check(uint64_t from, uint64_t to, Checked done) {
                    [done = std::move(done)](bool found) { done(found ? "" : kNoSuchClient); });
   }
   executor_->Post([this, letter = std::move(letter), done = std::move(done)] {
-    checks_.emplace(++last_check_, done);
+    checks_.insert_or_assign(letter.from, OpenCheck{++last_check_, letter.to, done});
     Publish(letter, last_check_);
   });
 }
@@ -66,10 +66,10 @@ void Redirects::Send(uint64_t from, uint64_t to, std::string_view keys) {
 
 void Redirects::Route(Letter letter) {
   if (!IsLocal(letter.addressee())) return Publish(letter, /*check=*/0);
-  const Letter broken{Kind::kBroken, letter.from, letter.to};
-  const bool answers = letter.kind != Kind::kBroken && letter.from != 0;
-  HandOut(std::move(letter), [this, broken, answers](bool found) {
-    if (!found && answers) Route(broken);
+  const Letter asked{letter.kind, letter.from, letter.to};
+  HandOut(std::move(letter), [this, asked](bool found) {
+    if (asked.is_answer() || asked.from == 0 || (found && asked.kind != Kind::kPrepare)) return;
+    Route({found ? Kind::kPrepared : Kind::kBroken, asked.from, asked.to});
   });
 }
 
@@ -84,7 +84,8 @@ void Redirects::Publish(const Letter& letter, uint64_t check) {
   AppendLittle(payload, letter.to);
   payload.append(letter.keys);
   const uint64_t must_arrive = letter.kind == Kind::kInvalidate ? letter.to : 0;
-  uplink_.Submit({receiver_, must_arrive, check}, /*gid=*/0, std::move(request));
+  uplink_.Submit({receiver_, check != 0 ? letter.from : must_arrive, check}, /*gid=*/0,
+                 std::move(request));
 }
 
 void Redirects::HandOut(Letter letter, std::function<void(bool found)> done) {
@@ -132,17 +133,37 @@ void Redirects::Receive(std::string_view payload) {
   ByteReader in(payload);
   Letter letter{static_cast<Kind>(in.Little<uint8_t>()), in.Little<uint64_t>(),
                 in.Little<uint64_t>(), std::string(in.rest())};
-  const bool known = letter.kind >= Kind::kPrepare && letter.kind <= Kind::kBroken;
+  const bool known = letter.kind >= Kind::kPrepare && letter.kind <= Kind::kPrepared;
   if (!in.ok() || !known) return;  // a later release sent it
+  if (letter.is_answer()) {
+    const bool found = letter.kind == Kind::kPrepared;
+    if (EndCheck(letter.from, letter.to, found ? "" : kNoSuchClient) || found) return;
+  }
   if (IsLocal(letter.addressee())) return Route(std::move(letter));
   if (letter.kind == Kind::kPrepare) Route({Kind::kBroken, letter.from, letter.to});
 }
 
+bool Redirects::EndCheck(uint64_t from, uint64_t to, std::string error) {
+  const auto check = checks_.find(from);
+  if (check == checks_.end() || check->second.to != to) return false;
+  checks_.extract(check).mapped().done(std::move(error));
+  return true;
+}
+
+// The other proxy's answer may come before or after this outcome.
+void Redirects::OnCheckSent(const pubsub::Outcome& outcome) {
+  auto end = [this, ticket = outcome.ticket](std::string error) {
+    const auto check = checks_.find(ticket.client);
+    if (check == checks_.end() || check->second.number != ticket.number) return;
+    EndCheck(ticket.client, check->second.to, std::move(error));
+  };
+  if (!outcome.error.empty()) return end(fmt::format("-{}\r\n", outcome.error));
+  if (outcome.receivers == 0) return end(kNoSuchClient);
+  executor_->PostAfter(kCheckPatience, [end] { end(""); });
+}
+
 void Redirects::OnOutcome(const pubsub::Outcome& outcome) {
-  if (auto check = checks_.extract(outcome.ticket.number); !check.empty()) {
-    if (!outcome.error.empty()) return check.mapped()(fmt::format("-{}\r\n", outcome.error));
-    return check.mapped()(outcome.receivers > 0 ? "" : kNoSuchClient);
-  }
+  if (outcome.ticket.number != 0) return OnCheckSent(outcome);
   const uint64_t to = outcome.ticket.client;
   if (outcome.error.empty() || to == 0 || !missed_.insert(to).second) return;
   executor_->PostAfter(kResendPause, [this, to] {

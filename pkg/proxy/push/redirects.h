@@ -6,6 +6,7 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -26,6 +27,8 @@ class Redirects final : public pubsub::Receiver {
  public:
   // `error` is an encoded reply, or empty if the client may be used.
   using Checked = std::function<void(std::string error)>;
+  // Proxies up to 0.9.0 answer a check only if the client is gone.
+  static constexpr std::chrono::milliseconds kCheckPatience{500};
 
   // Both references outlive it.
   Redirects(ClientList& clients, pubsub::Uplink& uplink, Random random);
@@ -36,8 +39,8 @@ class Redirects final : public pubsub::Receiver {
   uint64_t NewClientId();
   uint64_t next_client_id() const { return next_id_.load(); }
 
-  // Prepares client `to` for the invalidations of `from`. If `to` belongs to another proxy, it
-  // checks only that this proxy runs. `done` may be called on any thread.
+  // Prepares client `to` for the invalidations of `from`. It trusts a proxy that runs but does
+  // not answer within kCheckPatience. `done` may be called on any thread.
   void Check(uint64_t from, uint64_t to, Checked done);
   // `keys` is a key list. If `to` is gone, `from` learns that its redirection is broken.
   void Send(uint64_t from, uint64_t to, std::string_view keys);
@@ -45,15 +48,21 @@ class Redirects final : public pubsub::Receiver {
   void Deliver(std::vector<pubsub::Happening> happenings) override;
 
  private:
-  enum class Kind : uint8_t { kPrepare = 1, kInvalidate = 2, kBroken = 3 };
+  enum class Kind : uint8_t { kPrepare = 1, kInvalidate = 2, kBroken = 3, kPrepared = 4 };
   struct Letter {
     Kind kind;
     uint64_t from;
     uint64_t to;
     std::string keys = {};
 
-    // kBroken goes back to the tracking client.
-    uint64_t addressee() const { return kind == Kind::kBroken ? from : to; }
+    // An answer goes back to the tracking client.
+    bool is_answer() const { return kind == Kind::kBroken || kind == Kind::kPrepared; }
+    uint64_t addressee() const { return is_answer() ? from : to; }
+  };
+  struct OpenCheck {
+    uint64_t number;
+    uint64_t to;
+    Checked done;
   };
 
   bool IsLocal(uint64_t id) const { return id >= first_id_ && id < next_id_.load(); }
@@ -66,6 +75,9 @@ class Redirects final : public pubsub::Receiver {
   void Take(const pubsub::Happening& happening);
   void Receive(std::string_view payload);
   void OnOutcome(const pubsub::Outcome& outcome);
+  void OnCheckSent(const pubsub::Outcome& outcome);
+  // Returns false if `from` has no such check open.
+  bool EndCheck(uint64_t from, uint64_t to, std::string error);
 
   ClientList& clients_;
   pubsub::Uplink& uplink_;
@@ -76,7 +88,8 @@ class Redirects final : public pubsub::Receiver {
 
   // Used on the executor only.
   uint64_t last_check_ = 0;
-  absl::flat_hash_map<uint64_t, Checked> checks_;
+  absl::flat_hash_map<uint64_t, OpenCheck>
+      checks_;                 // by the tracking client, which has one at most
   std::set<uint64_t> missed_;  // remote clients that may have missed an invalidation
 };
 

@@ -125,6 +125,18 @@ TEST_F(TrackingTest, RefusesAnUnknownTarget) {
   Expect(client, "CLIENT GETREDIR", ":-1\r\n");
 }
 
+TEST_F(TrackingTest, RefusesAClosedTargetOfEitherProxy) {
+  for (const int port : {server_->port(), second_->port()}) {
+    Client reader(server_->port()), target(port), admin(port);
+    UseResp3(reader);
+    const std::string id = IdOf(target);
+    Expect(admin, "CLIENT KILL ID " + id, ":1\r\n");
+    EXPECT_EQ(target.ReadAll(), "");
+    Expect(reader, "CLIENT TRACKING ON REDIRECT " + id + "\r\nCLIENT GETREDIR",
+           "-ERR The client ID you want redirect to does not exist\r\n:-1\r\n");
+  }
+}
+
 TEST_F(TrackingTest, AClientThatNeverReadsIsCutOff) {
   Client slow(server_->port(), /*receive_buffer=*/4096), writer(server_->port());
   UseResp3(slow);
