@@ -4,6 +4,8 @@
 
 #include <utility>
 
+#include "pkg/base/mutant.h"
+
 namespace kdb::pubsub {
 namespace {
 
@@ -90,7 +92,8 @@ void GroupFeed::Confirm(uint64_t term) {
   has_leader_ = had_leader_ = true;
   TellWhenKnown(1);
   resuming_ = term != 0 && term == resume_term_;
-  if (std::exchange(missed_, false) && !resuming_) parts_.owner.OnHappening(Gap());
+  const bool missed = std::exchange(missed_, false) && !resuming_;
+  if (missed && !KDB_MUTANT(feed_hides_gap)) parts_.owner.OnHappening(Gap());
   met_old_release_ = false;
   search_.Found();
   SetUpgrading(false);

@@ -43,6 +43,16 @@ class Messages::Node final : private pubsub::Receiver {
     PublishRegularly();
   }
 
+  void CheckGaps() {
+    for (const auto& [way, last] : unbroken_) NoteOwed(last, all_.sent_.size());
+    for (const size_t id : owed_) {
+      const Sent& sent = all_.sent_[id];
+      if (!sent.published || sent.receivers.contains(number_)) continue;
+      return world_.Problem(fmt::format(
+          "proxy {} lost message {} through group {}, and reported no gap", number_, id, sent.gid));
+    }
+  }
+
  private:
   void NoteLeaving(const catalog::Catalog& catalog) {
     for (const catalog::Group& group : catalog.groups()) {
@@ -74,8 +84,10 @@ class Messages::Node final : private pubsub::Receiver {
         Receive(std::stoull((*message)->payload()));
         continue;
       }
+      if (std::holds_alternative<pubsub::Gap>(happening)) unbroken_.clear();
       const auto* outcome = std::get_if<pubsub::Outcome>(&happening);
-      if (outcome == nullptr) continue;  // a gap is no excuse for a loss, only a fault is
+      if (outcome == nullptr) continue;
+      all_.sent_.at(outcome->ticket.number).published = outcome->receivers > 0;
       if (outcome->error.empty() || outcome->ticket.number < all_.reliable_from_) continue;
       world_.Problem(fmt::format("PUBLISH failed without a fault: {}", outcome->error));
     }
@@ -96,6 +108,22 @@ class Messages::Node final : private pubsub::Receiver {
       world_.Problem(fmt::format("message {} arrived after message {}", id, newest));
     }
     newest = std::max(newest, id);
+    if (sent.rerouted) return;
+    size_t& last = unbroken_.try_emplace({sent.publisher, sent.gid}, id).first->second;
+    NoteOwed(last, id);
+    last = std::max(last, id);
+  }
+
+  // No gap was reported since message `last`, so this subscriber must get all later ones of the
+  // same publisher and group, up to `end`.
+  void NoteOwed(size_t last, size_t end) {
+    const Sent& first = all_.sent_[last];
+    for (size_t id = last + 1; id < end; ++id) {
+      const Sent& sent = all_.sent_[id];
+      if (sent.publisher == first.publisher && sent.gid == first.gid && !sent.rerouted) {
+        owed_.push_back(id);
+      }
+    }
   }
 
   Messages& all_;
@@ -109,7 +137,9 @@ class Messages::Node final : private pubsub::Receiver {
   CatalogFollower follower_;
   int probes_ = 0;
   std::set<uint64_t> seen_leaving_;
-  std::map<std::pair<size_t, uint64_t>, size_t> newest_;  // received, by publisher and group
+  std::map<std::pair<size_t, uint64_t>, size_t> newest_;    // received, by publisher and group
+  std::map<std::pair<size_t, uint64_t>, size_t> unbroken_;  // the same since the last gap
+  std::vector<size_t> owed_;
 };
 
 Messages::Messages(World& world, Cluster& cluster) : world_(world), cluster_(cluster) {}
@@ -142,6 +172,7 @@ void Messages::Rely() {
 }
 
 void Messages::CheckDelivered() const {
+  for (const auto& node : nodes_) node->CheckGaps();
   for (size_t id = reliable_from_; id < sent_.size(); ++id) {
     if (sent_[id].receivers.size() == nodes_.size()) continue;
     return world_.Problem(

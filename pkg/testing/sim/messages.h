@@ -1,6 +1,8 @@
 // Pub/sub while slots move. Each proxy has a feed with one subscriber of all channels, and a
 // publisher that sends to the group that owns a channel's slot. A message arrives at most once, and
-// in its publisher's order at one group. Without faults it also reaches every subscriber.
+// in its publisher's order at one group. Without faults it also reaches every subscriber. Under
+// faults, a subscriber that has heard a publisher gets all its messages up to the next reported
+// gap.
 #pragma once
 
 #include <cstdint>
@@ -38,7 +40,8 @@ class Messages {
     size_t publisher = 0;
     uint64_t gid = 0;
     std::set<size_t> receivers = {};
-    bool rerouted = false;  // its publisher had seen the group leaving
+    bool rerouted = false;   // its publisher had seen the group leaving
+    bool published = false;  // a broker has counted its receivers
   };
 
   World& world_;

@@ -310,6 +310,8 @@ inline constexpr Mutant kMutants[] = {
      Finder::kCluster, 50, "handed over slot .* with a lock|with other data than", kMovingBank},
     {"abort_before_deadline", "a lender hears of an abort while the run can still commit",
      Finder::kKvTest, 1, "RunTest.ALenderIsToldToWaitUntilTheDeadline"},
+    {"feed_hides_gap", "subscribers miss messages in a failover, and are not told",
+     Finder::kCluster, 20, "reported no gap", "moves=1 shards=2 proxies=2 quiet=0"},
     {"needs_publishes", "a script publishes its messages in each of its runs", Finder::kKvTest, 1,
      "RunTest.OnlyTheRunThatCommitsPublishes"},
     {"home_not_held", "the home's keys change between two runs, so the next needs other keys",
