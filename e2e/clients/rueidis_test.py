@@ -1,4 +1,5 @@
-"""rueidis connects with its defaults, and its cache follows the writes through another proxy: rueidis/main.go."""
+"""rueidis connects with its defaults, and its cache follows the writes through another proxy. A rueidislock passes from one
+proxy to the other, and its holder hears none of its own renewals. The program is in rueidis/."""
 
 import pathlib
 import subprocess

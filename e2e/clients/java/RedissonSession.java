@@ -1,14 +1,17 @@
 // A session of Redisson on a calm cluster. Usage: java RedissonSession.java PORT PORT
 
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import org.redisson.Redisson;
 import org.redisson.api.*;
+import org.redisson.api.map.event.EntryExpiredListener;
 import org.redisson.client.codec.StringCodec;
 import org.redisson.config.Config;
 
@@ -26,6 +29,7 @@ public class RedissonSession {
     Config config = new Config();
     config.useSingleServer().setAddress("redis://127.0.0.1:" + port).setTimeout(WAIT_S * 1000).setConnectTimeout(WAIT_S * 1000)
         .setConnectionMinimumIdleSize(1).setConnectionPoolSize(4);
+    config.setMinCleanUpDelay(1).setMaxCleanUpDelay(2);
     return Redisson.create(config);
   }
 
@@ -150,6 +154,22 @@ public class RedissonSession {
     releaser.join();
   }
 
+  // The clean-up script stops announcing entries when PUBLISH answers 0.
+  private void expiryListener() throws InterruptedException {
+    final int entries = 50;
+    BlockingQueue<Integer> expired = new LinkedBlockingQueue<>();
+    other.getMapCache("sessions").addListener((EntryExpiredListener<Integer, String>) event -> expired.add(event.getKey()));
+    RMapCache<Integer, String> sessions = client.getMapCache("sessions");
+    for (int key = 0; key < entries; key++) {
+      sessions.fastPut(key, "value", 500, TimeUnit.MILLISECONDS);
+    }
+    Set<Integer> heard = new HashSet<>();
+    for (Integer key; heard.size() < entries && (key = expired.poll(WAIT_S, TimeUnit.SECONDS)) != null; ) {
+      heard.add(key);
+    }
+    expect("expired entries that the listener hears", heard.size(), entries);
+  }
+
   private void play() throws InterruptedException {
     buckets();
     bucketAsLock();
@@ -158,6 +178,7 @@ public class RedissonSession {
     numbers();
     scriptsAndBatches();
     topics();
+    expiryListener();
     semaphores();
     client.getKeys().flushall();
     expect("keys after flushall", client.getKeys().count(), 0L);

@@ -1,7 +1,8 @@
 // A session of node-redis, as an application would have it, RESP2 and RESP3. Usage: node node_redis.js PORT PORT
+// REDIS_PACKAGE=redis6 chooses version 6.
 'use strict';
 
-const { WatchError, createClient, createClientPool, defineScript } = require('redis');
+const { WatchError, createClient, createClientPool, defineScript } = require(process.env.REDIS_PACKAGE || 'redis');
 const { LIMITER, RELEASE, Inbox, errorOf, expect, play } = require('./session.js');
 
 // As the library's documentation defines a script with one key.
@@ -85,6 +86,8 @@ async function messages(client, other) {
   expect('publish', await other.publish('no:news', 'hello'), 2);
   expect('message', await inbox.next(), ['hello', 'no:news']);
   expect('message of a pattern', await patterns.next(), ['hello', 'no:news']);
+  expect('publish in a transaction', await other.multi().set('no:sent', '1').publish('no:news', 'again').exec(), ['OK', 2]);
+  expect('its message', await inbox.next(), ['again', 'no:news']);
   expect('sPublish', await other.sPublish('no:shard', 'sharded'), 1);
   expect('message of a shard channel', await shards.next(), ['sharded', 'no:shard']);
   await subscriber.unsubscribe('no:news');
@@ -92,6 +95,20 @@ async function messages(client, other) {
   await subscriber.sUnsubscribe('no:shard');
   expect('another command', String(await subscriber.get('no:b')), '2'); // version 5 returns a Buffer here
   subscriber.destroy();
+}
+
+async function cache(port, other) {
+  const cached = await createClient({ ...options(port, 3), clientSideCache: { ttl: 0 } }).on('error', () => {}).connect();
+  const hits = () => cached.clientSideCache.stats().hitCount;
+  for (const value of ['1', '2', null]) {
+    await (value === null ? other.flushAll() : other.set('no:cached', value));
+    for (;;) { // until the cache answers with the new value; play() bounds the time
+      const before = hits();
+      if (await cached.get('no:cached') === value && hits() > before) break;
+      await new Promise((done) => setTimeout(done, 1));
+    }
+  }
+  cached.destroy();
 }
 
 play(async (ports) => {
@@ -102,6 +119,7 @@ play(async (ports) => {
     await isolated(ports[0], RESP);
     await scripts(client, other);
     await messages(client, other);
+    await cache(ports[0], other);
     expect('flushAll', await client.flushAll(), 'OK');
     client.destroy();
     other.destroy();

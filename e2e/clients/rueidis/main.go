@@ -1,4 +1,4 @@
-// Checks the client cache of rueidis, with its default options. Usage: rueidis ADDRESS ADDRESS
+// Checks the client cache of rueidis, with its default options, and rueidislock. Usage: rueidis ADDRESS ADDRESS
 package main
 
 import (
@@ -64,6 +64,9 @@ func run(ctx context.Context, reader, writer rueidis.Client) error {
 func main() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	err := run(ctx, connect(os.Args[1]), connect(os.Args[2]))
+	if err == nil {
+		err = checkLock(ctx, os.Args[1], os.Args[2])
+	}
 	cancel()
 	if err != nil {
 		log.Fatal(err)
