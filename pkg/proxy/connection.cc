@@ -28,6 +28,15 @@ void ConfigureSocket(int fd) {
   set(IPPROTO_TCP, TCP_KEEPCNT, 3);
 }
 
+// Returns the command that an array of bulk strings begins with, or null. The rest may be missing.
+const redis::Command* CommandOfRequest(std::string_view request) {
+  constexpr size_t kBytesOfName = 64;
+  const std::string name = "*1" + std::string(request.substr(request.find('\r'), kBytesOfName));
+  resp::RequestParser parser(resp::RequestLimits{});
+  if (parser.Parse(name) != resp::RequestParser::Outcome::kRequest) return nullptr;
+  return redis::FindCommand(parser.args().front());
+}
+
 }  // namespace
 
 Connection::Connection(net::Socket socket, IoThread& thread, ClientInfo info)
@@ -148,19 +157,28 @@ void Connection::TakeInput(std::string_view data) {
   CountInput(/*took_request=*/used > 0 || offered_bytes_ > 0);
 }
 
+// The input still begins with the request when the parser starts to drop it.
+resp::RequestParser::Outcome Connection::Parse(std::string_view input) {
+  const bool was_dropping = parser_.drops();
+  const resp::RequestParser::Outcome outcome = parser_.Parse(input);
+  const bool too_large = parser_.drops() || outcome == resp::RequestParser::Outcome::kTooLarge;
+  if (too_large && !was_dropping) oversized_ = CommandOfRequest(input);
+  return outcome;
+}
+
 size_t Connection::RunRequests(std::string_view data) {
   size_t used = 0;
   offered_bytes_ = 0;
   has_requests_ = false;
   while (!ended_ && !closed_ && used < data.size() && MayRun()) {
     parser_.set_authenticated(session_.info().authenticated);
-    switch (parser_.Parse(data.substr(used))) {
+    switch (Parse(data.substr(used))) {
       case resp::RequestParser::Outcome::kNeedMore:
         wide_ = parser_.arguments_wanted() >= kWideArguments;
         return used + parser_.consumed();
       case resp::RequestParser::Outcome::kError:
         End(CloseReason::kProtocolError);
-        session_.RefuseRequest(parser_.error(), read_at_);
+        session_.RefuseRequest(nullptr, parser_.error(), read_at_);
         return data.size();
       case resp::RequestParser::Outcome::kRequest: {
         wide_ = parser_.args().size() >= kWideArguments;
@@ -177,7 +195,7 @@ size_t Connection::RunRequests(std::string_view data) {
       }
       case resp::RequestParser::Outcome::kTooLarge:
         used += parser_.consumed();
-        session_.RefuseRequest(parser_.error(), read_at_);
+        session_.RefuseRequest(oversized_, parser_.error(), read_at_);
         break;
     }
   }

@@ -82,6 +82,7 @@ class Connection : public std::enable_shared_from_this<Connection>, public routi
   // False when the connection is closed.
   bool ReadSome(size_t most, std::string_view* data);
   void TakeInput(std::string_view data);
+  resp::RequestParser::Outcome Parse(std::string_view input);
   size_t RunRequests(std::string_view data);
   bool MayRun();
   // It has nothing that stays on this thread but what is under way.
@@ -119,6 +120,7 @@ class Connection : public std::enable_shared_from_this<Connection>, public routi
   Clock::Duration unread_since_{};  // with no byte taken; zero: not watched
   OutputBuffer output_;
   Clock::Duration read_at_{};
+  const redis::Command* oversized_ = nullptr;  // of the last request over a limit, if it is known
 
   bool reading_ = false;  // waits for the socket
   bool writing_ = false;

@@ -117,6 +117,32 @@ TEST_F(ProxyServerTest, ACommandOverTheLimitAbortsItsTransaction) {
   EXPECT_EQ(shard_.Value("a"), "");
 }
 
+// The small requests arrive in one piece, and the large ones in many.
+TEST_F(ProxyServerTest, AWatchOverALimitStopsTheNextTransaction) {
+  options_.max_bulk_bytes = 100;
+  options_.max_request_bytes = 1000;
+  Start();
+  Client client(server_->port());
+  auto send = [&client](const std::string& name, size_t keys, size_t key_bytes) {
+    std::string request = fmt::format("*{}\r\n${}\r\n{}\r\n", keys + 1, name.size(), name);
+    for (size_t i = 0; i < keys; ++i) {
+      request += fmt::format("${}\r\n{}\r\n", key_bytes, std::string(key_bytes, 'k'));
+    }
+    client.Send(request + "MULTI\r\nSET a 1\r\nEXEC\r\n");
+    EXPECT_TRUE(client.ReadLine().ends_with("the command was not executed"));
+    EXPECT_EQ(client.Read(14), "+OK\r\n+QUEUED\r\n");
+    return client.ReadLine();
+  };
+  const std::pair<size_t, size_t> sizes[] = {{1, 101}, {20, 90}, {1, 2'000'000}, {20'000, 90}};
+  for (const auto& [keys, key_bytes] : sizes) {
+    EXPECT_TRUE(send("Watch", keys, key_bytes).starts_with("-EXECABORT ")) << keys;
+    for (const std::string& other : {std::string("MGET"), std::string(200, 'n')}) {
+      ASSERT_EQ(send(other, keys, key_bytes), "*1") << keys;
+      EXPECT_EQ(client.ReadLine(), "+OK");
+    }
+  }
+}
+
 // Else who writes before it reads learns that the connection is gone, and not of its error.
 TEST_F(ProxyServerTest, AfterAProtocolErrorAClientMayFinishItsRequest) {
   Start();

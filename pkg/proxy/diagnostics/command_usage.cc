@@ -39,8 +39,10 @@ uint64_t UpperBound(size_t bucket) {
 // Errors by which the proxy or a group says that a command was not executed.
 bool IsRejection(std::string_view reply) {
   constexpr std::string_view kBeginnings[] = {
-      "-NOAUTH ",    "-OOM ",        "-TIMEOUT ", "-CROSSSLOT ", "-BUSY ", "-ERR wrong number of ",
-      "-EXECABORT ", "-CLUSTERDOWN "};
+      "-NOAUTH ",          "-OOM ",         "-TIMEOUT ",
+      "-CROSSSLOT ",       "-BUSY ",        "-ERR wrong number of ",
+      "-EXECABORT ",       "-CLUSTERDOWN ", "-ERR an argument of ",
+      "-ERR a command of "};
   return std::any_of(std::begin(kBeginnings), std::end(kBeginnings),
                      [reply](std::string_view begin) { return reply.starts_with(begin); });
 }

@@ -56,9 +56,10 @@ bool Session::Run(const resp::Args& args, size_t bytes, Clock::Duration read_at)
   return false;
 }
 
-void Session::RefuseRequest(std::string_view error, Clock::Duration read_at) {
+void Session::RefuseRequest(const redis::Command* command, std::string_view error,
+                            Clock::Duration read_at) {
   read_at_ = read_at;
-  Reject(nullptr, error);
+  Reject(command, error);
 }
 
 bool Session::ready() const {

@@ -48,8 +48,9 @@ class Session {
   // The next command for a shard gets this error instead of starting. The caller keeps the text,
   // until it passes an empty one.
   void RefuseNext(std::string_view error) { refusal_ = error; }
-  // Answers a request that could not be taken apart.
-  void RefuseRequest(std::string_view error, Clock::Duration read_at);
+  // Answers a request that could not be taken apart. `command` is null if it is not known.
+  void RefuseRequest(const redis::Command* command, std::string_view error,
+                     Clock::Duration read_at);
   // Starts the command that waited for earlier replies, if they have come. Returns whether it did.
   bool RunWaiting();
   // The client is gone. Its writes go on, and nothing is answered any more.
