@@ -14,6 +14,7 @@
 #include "pkg/base/status.h"
 #include "pkg/exec/budget.h"
 #include "pkg/exec/keyspace/database.h"
+#include "pkg/exec/keyspace/deletion_notes.h"
 #include "pkg/exec/keyspace/field_expiry.h"
 #include "pkg/exec/keyspace/garbage.h"
 #include "pkg/hashcheck/hash_range.h"
@@ -53,6 +54,15 @@ void StoreHashRange(std::string_view body, storage::Overlay& overlay) {
   } else if (body != kReportOnly) {
     overlay.Delete(hashcheck::kHashRangeKey);
   }
+}
+
+// A slot that is still being imported is noted when it becomes owned.
+uint64_t NewestDeletion(const Slots& slots) {
+  uint64_t newest = 0;
+  for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
+    if (slots.record(slot).held()) newest = std::max(newest, slots.Deletion(slot));
+  }
+  return newest;
 }
 
 }  // namespace
@@ -359,6 +369,9 @@ Payload EntryExecutor::Move(std::string_view body) {
 Payload EntryExecutor::RaiseLevel(std::string_view body) {
   const absl::StatusOr<uint32_t> level = DecodeRaiseLevel(body);
   if (!level.ok()) return Refuse(wire::BatchCode::kMalformed);
+  if (system_.apply_level < kParityLevel && *level >= kParityLevel) {
+    exec::BeginDeletionNotes(parts_.overlay, NewestDeletion(state_.slots));
+  }
   system_.apply_level = std::max(system_.apply_level, *level);
   return Payload(EncodeRaiseLevel(system_.apply_level));
 }

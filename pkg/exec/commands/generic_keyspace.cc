@@ -7,6 +7,7 @@
 #include "pkg/exec/commands/key_walk.h"
 #include "pkg/exec/commands/priced_glob.h"
 #include "pkg/exec/keyspace/database.h"
+#include "pkg/exec/keyspace/deletion_notes.h"
 #include "pkg/exec/keyspace/watch.h"
 #include "pkg/exec/outbox.h"
 #include "pkg/redis/databases.h"
@@ -69,7 +70,8 @@ absl::Status FlushDatabase0(Environment& env) {
     if (std::exchange(any, false)) env.writer->DeleteRange(begin, end);
     begin.clear();
   }
-  return absl::OkStatus();
+  if (env.level < kParityLevel) return absl::OkStatus();
+  return NoteUnnamedDeletions(*env.writer, RevOfFlush(env));
 }
 
 absl::StatusOr<DatabaseLimit> LimitAfterFlush(const Environment& env, uint8_t database) {

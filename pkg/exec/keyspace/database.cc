@@ -5,8 +5,12 @@
 
 #include "pkg/base/coding.h"
 #include "pkg/base/damage.h"
+#include "pkg/base/mutant.h"
 #include "pkg/base/status.h"
+#include "pkg/exec/keyspace/deletion_notes.h"
 #include "pkg/exec/keyspace/watch.h"
+#include "pkg/exec/lenders.h"
+#include "pkg/storage/system_record.h"
 
 namespace kdb::exec {
 namespace {
@@ -42,6 +46,37 @@ absl::StatusOr<uint64_t> ReadBucket(const Environment& env, uint8_t database,
   const uint64_t rev = in.Varint();
   if (!in.done()) return BadRecordOf(database);
   return rev;
+}
+
+// A run's home has no notes for borrowed slots. Their lenders note the run's outcome.
+bool IsKnownAsBorrowed(const Environment& env, shard::Slot slot) {
+  return LendersOf(env) != nullptr && LendersOf(env)->IsBorrowed(slot);
+}
+
+absl::Status NoteDeletionIn0(Environment& env, shard::Slot slot, std::string_view key,
+                             uint64_t rev) {
+  NoteDeletion(env, slot, rev);
+  if (env.level < kParityLevel || IsKnownAsBorrowed(env, slot)) return absl::OkStatus();
+  if (rev < *env.rev) return NoteDeletedKey(*env.writer, shard::KeyIdOf(key, slot), rev);
+  NoteKeyDeletedNow(*env.writer, shard::KeyIdOf(key, slot), rev);
+  return absl::OkStatus();
+}
+
+absl::StatusOr<bool> HasNotesFor(const Environment& env, shard::Slot slot) {
+  if (env.borrowing != nullptr && (LendersOf(env) == nullptr || IsKnownAsBorrowed(env, slot))) {
+    return false;
+  }
+  if (env.writer != nullptr) return env.level >= kParityLevel;
+  // A read has the newest level, whatever its snapshot has.
+  KDB_ASSIGN_OR_RETURN(const storage::SystemRecord system, storage::ReadSystemRecord(env.reader));
+  return system.apply_level >= kParityLevel;
+}
+
+absl::StatusOr<uint64_t> LastDeletionIn0(const Environment& env, shard::Slot slot,
+                                         std::string_view key) {
+  KDB_ASSIGN_OR_RETURN(const bool has_notes, HasNotesFor(env, slot));
+  if (!has_notes || KDB_MUTANT(watch_ignores_notes)) return env.counts.Deletion(slot);
+  return NotedDeletion(env.reader, shard::KeyIdOf(key, slot), env.counts.Deletion(slot));
 }
 
 }  // namespace
@@ -194,10 +229,7 @@ absl::Status AddCounts(Environment& env, Partition partition, int64_t keys, int6
 
 absl::Status NoteKeyDeletion(Environment& env, Partition partition, std::string_view key,
                              uint64_t rev) {
-  if (partition.database == 0) {
-    NoteDeletion(env, partition.slot, rev);
-    return absl::OkStatus();
-  }
+  if (partition.database == 0) return NoteDeletionIn0(env, partition.slot, key, rev);
   const std::string bucket = BucketKey(env, partition, key);
   if (rev < *env.rev) {  // the bucket may have a newer one
     KDB_ASSIGN_OR_RETURN(const uint64_t noted, ReadBucket(env, partition.database, bucket));
@@ -211,7 +243,7 @@ absl::Status NoteKeyDeletion(Environment& env, Partition partition, std::string_
 
 absl::StatusOr<uint64_t> LastDeletion(const Environment& env, Partition partition,
                                       std::string_view key) {
-  if (partition.database == 0) return env.counts.Deletion(partition.slot);
+  if (partition.database == 0) return LastDeletionIn0(env, partition.slot, key);
   KDB_ASSIGN_OR_RETURN(const auto stored, ReadDatabase(env, partition.database));
   KDB_ASSIGN_OR_RETURN(const uint64_t noted,
                        ReadBucket(env, partition.database, BucketKey(env, partition, key)));

@@ -88,6 +88,7 @@ absl::Status AddCounts(Environment& env, Partition partition, int64_t keys, int6
 
 // Notes that a key was deleted at `rev`. Databases 1 to 15 spread their notes over 4,096 records.
 // With one note for all keys, a client that watches an absent key would hardly ever succeed.
+// Database 0 has a note in each slot, and those of deletion_notes.h.
 absl::Status NoteKeyDeletion(Environment& env, Partition partition, std::string_view key,
                              uint64_t rev);
 // The key has not been deleted after this rev.

@@ -14,7 +14,7 @@ namespace kdb::exec {
 absl::StatusOr<uint64_t> WatchVersion(const Environment& env, std::string_view key);
 
 // Whether nobody has changed the key since it had `version`. False at times although nobody has: if
-// the key was absent, and another one of its slot was deleted since.
+// the key was absent, and shares a note with a key that was deleted since (database.h).
 absl::StatusOr<bool> Unchanged(const Environment& env, std::string_view key, uint8_t database,
                                uint64_t version);
 

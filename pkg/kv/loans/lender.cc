@@ -5,6 +5,7 @@
 
 #include "pkg/base/mutant.h"
 #include "pkg/base/status.h"
+#include "pkg/exec/keyspace/deletion_notes.h"
 #include "pkg/kv/loans/locking.h"
 #include "pkg/kv/loans/outcome.h"
 #include "pkg/kv/loans/packer.h"
@@ -73,6 +74,26 @@ uint32_t LevelOfLoanOp(const wire::LoanOp& op) {
   if (op.keys) level = std::max(level, kKeyLockLevel);
   for (const wire::Want& want : op.wants) level = std::max(level, LevelOfWant(want));
   return level;
+}
+
+// The run can watch only these keys, so the deletions of their neighbors are left out.
+absl::StatusOr<std::vector<wire::SlotTotals>> TotalsForKeys(const shard::KeySet& keys,
+                                                            const GroupState& state,
+                                                            const storage::Reader& reader) {
+  std::vector<wire::SlotTotals> all;
+  for (const shard::KeyId id : keys.ids()) {
+    const shard::Slot slot = shard::SlotOfKeyId(id);
+    uint64_t deletion = state.slots.Deletion(slot);
+    if (state.system.apply_level >= kParityLevel) {
+      KDB_ASSIGN_OR_RETURN(deletion, exec::NotedDeletion(reader, id, deletion));
+    }
+    if (all.empty() || all.back().slot != slot) {
+      all.push_back(TotalsOf(state.slots, slot));
+      all.back().deletion = 0;
+    }
+    all.back().deletion = std::max(all.back().deletion, deletion);
+  }
+  return all;
 }
 
 }  // namespace
@@ -156,9 +177,7 @@ absl::StatusOr<std::string> Lender::LendKeys(const wire::LoanOp& op, const shard
   std::string hold;
   wire::Parcel parcel = FirstParcel(op, &hold);
   parcel.generations = generations;
-  for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
-    if (granted.slots()[slot]) parcel.slots.push_back(TotalsOf(state_.slots, slot));
-  }
+  KDB_ASSIGN_OR_RETURN(parcel.slots, TotalsForKeys(granted, state_, overlay_));
   return AnswerWithRecords(overlay_, op, granted, std::move(parcel), max_bytes, std::move(answer));
 }
 

@@ -7,6 +7,7 @@
 #include "pkg/base/coding.h"
 #include "pkg/base/mutant.h"
 #include "pkg/base/status.h"
+#include "pkg/exec/keyspace/deletion_notes.h"
 #include "pkg/exec/keyspace/garbage.h"
 #include "pkg/kv/loans/records.h"
 #include "pkg/kv/time_crossing.h"
@@ -51,6 +52,39 @@ absl::Status StoreChange(const wire::Change& change, const Loan& loan, storage::
   return absl::OkStatus();
 }
 
+// A key that the run has created and deleted leaves no change, but only a newer deletion in its
+// slot's totals. It is one of the locked keys, or any key of a lent slot. `slots` are as before.
+absl::Status NoteDeletionsInTotals(const wire::Outcome& outcome, const Loan& loan,
+                                   const Slots& slots, storage::Overlay& writer) {
+  const std::vector<shard::KeyId>& ids = loan.keys.ids();
+  for (const wire::SlotTotals& totals : outcome.slots) {
+    if (loan.slots[totals.slot] && totals.deletion > slots.Deletion(totals.slot)) {
+      KDB_RETURN_IF_ERROR(exec::NoteUnnamedDeletions(writer, totals.deletion));
+    }
+    auto id = std::ranges::lower_bound(ids, shard::FirstKeyIdOf(totals.slot));
+    for (; id != ids.end() && shard::SlotOfKeyId(*id) == totals.slot; ++id) {
+      KDB_RETURN_IF_ERROR(exec::NoteDeletedKey(writer, *id, totals.deletion));
+    }
+  }
+  return absl::OkStatus();
+}
+
+// An expired key counts as of its last write, so the totals may not show its deletion. `slots` have
+// the outcome's totals.
+absl::Status NoteDeletedHeads(const std::vector<wire::Change>& changes, const Slots& slots,
+                              storage::Overlay& writer) {
+  for (const wire::Change& change : changes) {
+    if (change.kind != wire::Change::Kind::kDelete || exec::DatabaseOfRecord(change.key) != 0 ||
+        exec::KindOfRecord(change.key) != exec::RecordKind::kHead) {
+      continue;
+    }
+    const shard::Slot slot = exec::SlotOfRecord(change.key);
+    const shard::KeyId id = shard::KeyIdOf(change.key.substr(exec::kKeyPrefixBytes), slot);
+    KDB_RETURN_IF_ERROR(exec::NoteDeletedKey(writer, id, slots.Deletion(slot)));
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 // Versions and generations come from rev, so it must not repeat a value that the records have. A
@@ -71,7 +105,10 @@ absl::StatusOr<bool> StoreOutcome(const wire::Outcome& outcome, const Loan& loan
     if (change.kind == wire::Change::Kind::kDelete || KDB_MUTANT(return_keeps_bounds)) continue;
     LowerBounds(change.key, state.expiries);
   }
+  const bool has_notes = system.apply_level >= kParityLevel && !KDB_MUTANT(return_notes_nothing);
+  if (has_notes) KDB_RETURN_IF_ERROR(NoteDeletionsInTotals(outcome, loan, state.slots, writer));
   for (const wire::SlotTotals& each : *totals) SetTotals(each, state.slots);
+  if (has_notes) KDB_RETURN_IF_ERROR(NoteDeletedHeads(*changes, state.slots, writer));
   system.rev = std::max(system.rev, KDB_MUTANT(return_keeps_rev) ? 0 : outcome.rev);
   system.log_time_ms = std::max(system.log_time_ms, outcome.log_time_ms);
   return true;

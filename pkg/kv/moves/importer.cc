@@ -7,6 +7,7 @@
 
 #include "pkg/base/mutant.h"
 #include "pkg/base/status.h"
+#include "pkg/exec/keyspace/deletion_notes.h"
 #include "pkg/exec/keyspace/encoding.h"
 #include "pkg/exec/outbox.h"
 #include "pkg/exec/scripting/function_store.h"
@@ -249,6 +250,9 @@ absl::Status Importer::Own(const wire::Import& import) {
     record.epoch = import.move;
     slots_.Set(slot, record);
     *env_.rev = std::max(*env_.rev, KDB_MUTANT(rev_not_lifted) ? 0 : import.rev);
+    if (env_.level >= kParityLevel) {
+      KDB_RETURN_IF_ERROR(exec::NoteUnnamedDeletions(*env_.writer, record.deletion));
+    }
     KDB_ASSIGN_OR_RETURN(const std::optional<ImportTimes> sealed, TimesOf(slot));
     if (sealed) WriteImportTimes(slot, std::nullopt, *env_.writer);
     const ImportTimes times = sealed.value_or(ImportTimes{

@@ -111,6 +111,14 @@ TEST_F(MoveTest, WatchesHoldAcrossAMove) {
   }
 }
 
+TEST_F(MoveTest, AfterAMoveANeighborsDeletionAbortsNoNewWatch) {
+  a_.Run(TransactionOp({"SET {m}k 1", "DEL {m}k"}));
+  move_.RunAll();
+  const wire::Watch watch{"{m}k", std::stoull(b_.Read("kdb.watch {m}k").substr(5))};
+  b_.Run(TransactionOp({"SET {m}other 1", "DEL {m}other"}));
+  EXPECT_EQ(b_.Run(TransactionOp({}, {watch})), "*0\r\n");
+}
+
 TEST_F(MoveTest, ExpiredKeysStayGoneAndTheOthersExpireAtTheTarget) {
   a_.Run("SET m 1 PX 300");
   a_.Run("SET {m}later 1 PX 900");
