@@ -316,7 +316,7 @@ func (r *run) measure() {
 	}
 	targets = append(targets, report.GrayTargets(r.nemesis.Events, r.load)...)
 	if r.load.Transfers() {
-		targets = append(targets, report.TransfersTarget(r.load.History()))
+		targets = append(targets, report.TransfersTarget(r.load.History()), report.ConflictsTarget(r.load.Conflicts(), r.load.History()))
 	}
 	r.report.Targets = append(r.report.Targets, targets...)
 }

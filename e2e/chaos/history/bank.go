@@ -67,3 +67,33 @@ func applyToBank(state string, verb Verb, argument string) (next, result string)
 	}
 	return state, fmt.Sprintf("unknown verb %s", verb)
 }
+
+// HasCause reports whether a transfer by WATCH may have been aborted. That needs a concurrent write to one of its accounts. An account that
+// does not exist yet may also abort it when another key of its slot is deleted (docs/guarantees.md).
+func HasCause(aborted Operation, operations []Operation) bool {
+	watched, err := ParsePayment(aborted.Argument)
+	if err != nil || aborted.Verb != TransferByWatch {
+		return false
+	}
+	for _, account := range []int{watched.From, watched.To} {
+		exists := false
+		for _, op := range operations {
+			if op.Subject != aborted.Subject || op.Call > aborted.Return || !writesAccount(op, account) {
+				continue
+			}
+			if op.Return >= aborted.Call {
+				return true
+			}
+			exists = true
+		}
+		if !exists {
+			return true
+		}
+	}
+	return false
+}
+
+func writesAccount(op Operation, account int) bool {
+	p, err := ParsePayment(op.Argument)
+	return err == nil && !op.Verb.Reads() && (p.To == account || p.From == account && op.Verb != Deposit)
+}

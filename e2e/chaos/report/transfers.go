@@ -1,6 +1,8 @@
 package report
 
 import (
+	"fmt"
+
 	"eraftkdb/e2e/chaos/history"
 )
 
@@ -13,4 +15,19 @@ func TransfersTarget(operations []history.Operation) Target {
 		}
 	}
 	return Target{What: "every kind of operation on accounts succeeds", Found: Counts(counts), Met: len(counts) == len(history.BankVerbs)}
+}
+
+// ConflictsTarget is missed if EXEC answered null without a cause.
+func ConflictsTarget(conflicts, operations []history.Operation) Target {
+	bySubject := map[string][]history.Operation{}
+	for _, op := range operations {
+		bySubject[op.Subject] = append(bySubject[op.Subject], op)
+	}
+	target := Target{What: "WATCH aborts only after a concurrent write", Found: fmt.Sprintf("%d aborts, each with a cause", len(conflicts)), Met: true}
+	for _, op := range conflicts {
+		if !history.HasCause(op, bySubject[op.Subject]) {
+			target.Found, target.Met = fmt.Sprintf("nothing explains the abort of %+v", op), false
+		}
+	}
+	return target
 }

@@ -65,7 +65,7 @@ func TestConflictIsNeitherATransferNorAFailure(t *testing.T) {
 	bank := newSubjects(Options{Groups: 1, GroupOf: oneGroup}).create(history.Bank, allGroups)
 	bank.enter(false)
 	c.perform(bank, history.Operation{Family: history.Bank, Verb: history.TransferByWatch, Argument: drawPayment(c.random).String()})
-	if len(bank.operations) > 0 || len(load.failures) > 0 || load.Counts()[conflict] != 1 {
+	if len(bank.operations) > 0 || len(load.failures) > 0 || load.Counts()[conflict] != 1 || len(load.Conflicts()) != 1 {
 		t.Errorf("recorded %v, counted %v", bank.operations, load.Counts())
 	}
 }

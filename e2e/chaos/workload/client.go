@@ -106,7 +106,7 @@ func (c *client) perform(s *subject, op history.Operation) Outcome {
 	result, err := c.send(s, op)
 	op.Return = c.load.now()
 	if errors.Is(err, redis.TxFailedErr) {
-		c.load.countConflict()
+		c.load.countConflict(op)
 		s.leave(nil)
 		return Done
 	}

@@ -67,10 +67,11 @@ type Load struct {
 	quiet     atomic.Bool
 	unready   sync.Map // a bool for each proxy's address
 
-	mu       sync.Mutex
-	counts   map[string]int // by outcome and reason
-	failures []Failure
-	wrong    []string
+	mu        sync.Mutex
+	counts    map[string]int // by outcome and reason
+	failures  []Failure
+	wrong     []string
+	conflicts []history.Operation
 }
 
 // Failure is an operation that did not get its answer.
@@ -230,10 +231,18 @@ func (l *Load) count(op history.Operation, outcome Outcome, reason string, err e
 
 const conflict = "not executed: a watched key changed"
 
-func (l *Load) countConflict() {
+func (l *Load) countConflict(op history.Operation) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.counts[conflict]++
+	l.conflicts = append(l.conflicts, op)
+}
+
+// Conflicts returns the transfers whose EXEC answered null.
+func (l *Load) Conflicts() []history.Operation {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return append([]history.Operation(nil), l.conflicts...)
 }
 
 func label(outcome Outcome, reason string) string {

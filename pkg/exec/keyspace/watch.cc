@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "pkg/base/mutant.h"
 #include "pkg/base/status.h"
 #include "pkg/exec/keyspace/database.h"
 #include "pkg/exec/keyspace/keyspace.h"
@@ -48,6 +49,7 @@ absl::StatusOr<uint64_t> WatchVersion(const Environment& env, std::string_view k
 absl::StatusOr<bool> Unchanged(const Environment& env, std::string_view key, uint8_t database,
                                uint64_t version) {
   KDB_ASSIGN_OR_RETURN(Seen seen, Look(env, key, database));
+  if (KDB_MUTANT(run_aborts_every_watch) && env.borrowing != nullptr) return false;
   const bool was_there = version % 2 == 0;
   const uint64_t rev = version / 2;
   if (was_there || seen.live)

@@ -84,6 +84,12 @@ void AccountHistory::Done(size_t transaction, std::vector<Sight> sights, int64_t
   done.sights = std::move(sights);
 }
 
+void AccountHistory::Aborted(size_t transaction, std::vector<size_t> watched, int64_t watch_call,
+                             int64_t now) {
+  Refused(transaction);
+  aborts_.push_back({transaction, std::move(watched), watch_call, now});
+}
+
 std::string AccountHistory::Check(std::span<const std::string> accounts) const {
   Writers writers;
   for (const std::string_view account : accounts) {
@@ -97,6 +103,7 @@ std::string AccountHistory::Check(std::span<const std::string> accounts) const {
   }
   if (std::string wrong = CheckWrites(writers); !wrong.empty()) return wrong;
   if (std::string wrong = CheckSights(accounts, writers); !wrong.empty()) return wrong;
+  if (std::string wrong = CheckAborts(writers); !wrong.empty()) return wrong;
   Graph graph(transactions_.size());
   AddDataOrder(writers, graph);
   AddConnectionOrder(graph);
@@ -138,6 +145,23 @@ std::string AccountHistory::CheckSights(std::span<const std::string> accounts,
       return fmt::format("transaction {} saw a value of account {} that is not in its history", i,
                          sight.account);
     }
+  }
+  return "";
+}
+
+std::string AccountHistory::CheckAborts(const Writers& writers) const {
+  for (const Abort& aborted : aborts_) {
+    auto overlaps = [&](size_t writer) {
+      const Transaction& write = transactions_[writer];
+      return write.call <= aborted.to &&
+             (write.outcome != Outcome::kDone || write.ret >= aborted.from);
+    };
+    auto was_written = [&](size_t account) {
+      return std::ranges::any_of(writers[account], overlaps);
+    };
+    if (std::ranges::any_of(aborted.watched, was_written)) continue;
+    return fmt::format("transaction {} was aborted, but no watched key changed",
+                       aborted.transaction);
   }
   return "";
 }

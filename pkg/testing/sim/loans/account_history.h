@@ -38,6 +38,8 @@ class AccountHistory {
   void Done(size_t transaction, std::vector<Sight> sights, int64_t now);
   // It was not executed, and never will be. Without Done or Refused, its outcome is unknown.
   void Refused(size_t transaction) { transactions_[transaction].outcome = Outcome::kNothing; }
+  // It got a null, which needs a write to one of the `watched` accounts since their WATCH was sent.
+  void Aborted(size_t transaction, std::vector<size_t> watched, int64_t watch_call, int64_t now);
 
   // Returns the first violation, or nothing. No write came after `accounts` were read.
   std::string Check(std::span<const std::string> accounts) const;
@@ -51,16 +53,24 @@ class AccountHistory {
     Outcome outcome = Outcome::kOpen;
     std::vector<Sight> sights = {};
   };
+  struct Abort {
+    size_t transaction = 0;
+    std::vector<size_t> watched;
+    int64_t from = 0;
+    int64_t to = 0;
+  };
   using Writers = std::vector<std::vector<size_t>>;  // by account, then by entry
   class Graph;
 
   std::string CheckWrites(const Writers& writers) const;
   std::string CheckSights(std::span<const std::string> accounts, const Writers& writers) const;
+  std::string CheckAborts(const Writers& writers) const;
   void AddDataOrder(const Writers& writers, Graph& graph) const;
   void AddConnectionOrder(Graph& graph) const;
   void AddRealTime(Graph& graph) const;
 
   std::vector<Transaction> transactions_;
+  std::vector<Abort> aborts_;
 };
 
 }  // namespace kdb::sim

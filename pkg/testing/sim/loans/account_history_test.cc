@@ -45,6 +45,21 @@ TEST_F(AccountHistoryTest, FindsLostDoubledAndForeignEntries) {
   EXPECT_EQ(Check("-00007"), "an account has the entry '-00007', which nobody wrote");
 }
 
+TEST_F(AccountHistoryTest, AnAbortNeedsAConcurrentWriteToAWatchedAccount) {
+  auto check = [this](std::vector<size_t> watched, int64_t from, int64_t to) {
+    AccountHistory history = history_;
+    history.Aborted(history.Begin(0, 2, to), std::move(watched), from, to);
+    return history.Check(std::vector<std::string>{"-00000", "+00000", ""});
+  };
+  const std::string wrong = "transaction 1 was aborted, but no watched key changed";
+  EXPECT_EQ(check({0}, 21, 30), "") << "the transfer's outcome is unknown";
+  Acknowledge();
+  EXPECT_EQ(check({2, 1}, 19, 30), "");
+  EXPECT_EQ(check({0}, 21, 30), wrong);
+  EXPECT_EQ(check({0}, 1, 9), wrong);
+  EXPECT_EQ(check({2}, 1, 30), wrong);
+}
+
 TEST_F(AccountHistoryTest, FindsARefusedTransactionThatRan) {
   history_.Refused(0);
   EXPECT_EQ(Check("", ""), "");

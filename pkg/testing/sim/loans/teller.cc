@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -142,6 +143,7 @@ void Teller::TransferByFamiliarScript(size_t from, size_t to) {
 // WATCH is cut by group. The two values count as seen at the moment of the transaction.
 void Teller::Watch(size_t from, size_t to, size_t third) {
   const Words question{std::string(redis::kKdbWatch.name), Key(from), Key(third)};
+  const int64_t call = Now();
   Command(question, [=, this](const resp::Reply& versions) {
     if (IsError(versions)) return;
     std::vector<routing::WatchedKey> watches;
@@ -152,34 +154,45 @@ void Teller::Watch(size_t from, size_t to, size_t third) {
       if (IsError(values)) return;
       TransferIfUnchanged(
           {WholeAccount(from, values.elements.at(0)), WholeAccount(third, values.elements.at(1))},
-          to, watches);
+          to, watches, call);
     });
   });
 }
 
-// It overwrites the source. So a change that WATCH misses loses an entry.
+// It overwrites the source. So a change that WATCH misses loses an entry. An account that does not
+// exist yet may abort it when another client deletes a key of the slot (docs/guarantees.md).
 void Teller::TransferIfUnchanged(const Sights& seen, size_t to,
-                                 std::vector<routing::WatchedKey> watches) {
+                                 std::vector<routing::WatchedKey> watches, int64_t watch_call) {
   const size_t id = Begin(2);
-  const Then record = Record(id, [this, seen, to](const resp::Reply& reply) {
+  auto sights_of = [this, seen, to](const resp::Reply& reply) {
     ++accounts_.transfers;
     return Sights{seen[0], seen[1], BeforeAppend(to, reply.elements.at(1))};
+  };
+  const bool absent =
+      std::ranges::any_of(watches, [](const auto& w) { return w.version % 2 == 1; });
+  const Then record = Record(id, sights_of, [=, this] {
+    if (absent) return accounts_.history.Refused(id);
+    accounts_.history.Aborted(id, {seen[0].account, seen[1].account}, watch_call, Now());
   });
   Transaction({{"set", Key(seen[0].account), seen[0].text.value_or("") + Debit(id)},
                {"append", Key(to), Credit(id)}},
               std::move(watches), record);
 }
 
-QueueUser::Then Teller::Record(size_t transaction, SightsOf sights_of) {
+QueueUser::Then Teller::Record(size_t transaction, SightsOf sights_of,
+                               std::function<void()> on_null) {
   world_.trace.Note(name_, "transaction {}", transaction);
-  return [this, transaction, call = Now(), sights_of = std::move(sights_of)](const auto& reply) {
+  return [this, transaction, call = Now(), sights_of = std::move(sights_of),
+          on_null = std::move(on_null)](const auto& reply) {
     if (calm() && Now() - call >= kCalmLatency.count()) {
       world_.Problem(fmt::format("without faults, transaction {} took {} ms", transaction,
                                  (Now() - call) / 1'000'000));
     }
     if (IsUnknown(reply)) return;
-    if (IsError(reply) || reply.type == resp::Reply::Type::kNull) {
-      return accounts_.history.Refused(transaction);
+    if (IsError(reply)) return accounts_.history.Refused(transaction);
+    if (reply.type == resp::Reply::Type::kNull) {
+      return on_null ? on_null()
+                     : accounts_.history.Aborted(transaction, /*watched=*/{}, call, Now());
     }
     accounts_.history.Done(transaction, sights_of(reply), Now());
   };

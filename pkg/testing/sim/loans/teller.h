@@ -46,11 +46,13 @@ class Teller final : public BankClient {
   void TransferByFamiliarScript(size_t from, size_t to);
   // These two make one transfer, which also depends on a third account.
   void Watch(size_t from, size_t to, size_t third);
-  void TransferIfUnchanged(const Sights& seen, size_t to, std::vector<routing::WatchedKey> watches);
+  void TransferIfUnchanged(const Sights& seen, size_t to, std::vector<routing::WatchedKey> watches,
+                           int64_t watch_call);
 
   size_t Begin(size_t entries) { return accounts_.history.Begin(connection(), entries, Now()); }
-  // Returns the callback that notes the transaction's outcome.
-  Then Record(size_t transaction, SightsOf sights_of);
+  // Returns the callback that notes the transaction's outcome. Only one with `on_null` may get a
+  // null.
+  Then Record(size_t transaction, SightsOf sights_of, std::function<void()> on_null = {});
   // The reply has the new lengths of both accounts.
   Then RecordTransfer(size_t transaction, size_t from, size_t to);
   const std::string& Key(size_t account) const { return accounts_.keys[account]; }

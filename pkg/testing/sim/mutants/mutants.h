@@ -318,6 +318,8 @@ inline constexpr Mutant kMutants[] = {
      Finder::kKvTest, 1, "ClaimTest.TheOldestGoesFirst"},
     {"outcome_sets_counts", "a return overwrites the counts of keys that came beside a locked one",
      Finder::kKvTest, 1, "KeyLockTest.CountsMerge"},
+    {"run_aborts_every_watch", "a cross-shard transaction with a WATCH never commits",
+     Finder::kCluster, 20, "aborted, but no watched key changed", kBank},
     {"watch_ignores_notes", "any deletion in the slot aborts the WATCH of an absent key",
      Finder::kKvTest, 1, "AbsentWatchTest.ANeighborsDeletionAbortsNothing"},
     {"return_notes_nothing", "WATCH misses a key that a cross-shard transaction has deleted",

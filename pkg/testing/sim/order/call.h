@@ -49,6 +49,13 @@ struct Access {
 
 enum class Outcome : uint8_t { kUnanswered, kDone, kRefused, kUnknown };
 
+// The WATCH before a transaction.
+struct Watch {
+  size_t log = 0;
+  size_t call = 0;
+  bool absent = false;  // the log did not exist yet
+};
+
 // Calls are numbered in the order sent, and these numbers also serve as the time.
 struct Call {
   std::vector<Words> commands = {};  // several make a transaction
@@ -62,12 +69,14 @@ struct Call {
   bool multi_key = false;   // a plain MSET, DEL, UNLINK, MGET or EXISTS
   bool walks = false;       // a script or transaction with KEYS or SCAN
   bool plain_read = false;  // its outcome is never unknown
+  std::optional<Watch> watch = {};
 
   size_t connection = 0;
   Outcome outcome = Outcome::kUnanswered;
-  size_t ended = kNever;   // it took effect before this call was sent
-  size_t stored = kNever;  // the first log entry that stored its token, counted over all groups
-  std::string reply = {};  // shortened
+  size_t ended = kNever;    // it took effect before this call was sent
+  size_t stored = kNever;   // the first log entry that stored its token, counted over all groups
+  size_t aborted = kNever;  // it got a null before this call was sent
+  std::string reply = {};   // shortened
 };
 
 }  // namespace kdb::order

@@ -72,14 +72,17 @@ void Connection::SendDeletes() {
 void Connection::SendWatched() {
   const size_t log = random_.Uniform(kPlaces);
   const std::string key = parts_.history.keys().Log(log);
-  const auto commit = [this, log](const routing::WatchedKey& watch, const Call& read) {
+  const size_t watch_call = parts_.history.calls().size();
+  const auto commit = [this, log, watch_call](const routing::WatchedKey& watch, const Call& read) {
     const size_t number = parts_.history.calls().size();
     const auto check = [this, number, seen = read.accesses[0].seen](const Call& call, const auto&) {
       if (call.accesses[0].seen == seen) return;
       parts_.history.Blame(Rule::kOnce, "WATCH missed a change", {number});
     };
     const Access write{Access::kAppend, random_.OneIn(2) ? log : random_.Uniform(kLogs)};
-    Send(parts_.workload.Transaction({{Access::kLength, log}, write}), check, {watch});
+    Call transaction = parts_.workload.Transaction({{Access::kLength, log}, write});
+    transaction.watch = Watch{.log = log, .call = watch_call, .absent = watch.version % 2 == 1};
+    Send(std::move(transaction), check, {watch});
   };
   Send({.commands = {Words{std::string(redis::kKdbWatch.name), key}}},
        [=, this](const Call&, const resp::Reply& reply) {

@@ -48,7 +48,8 @@ void History::Answer(size_t number, std::string_view bytes) {
   const resp::Reply reply = resp::ReadReply(bytes).value();
   if (reply.type == ReplyType::kError) return OnError(number, reply.text);
   if (call.commands.size() > 1 && reply.type == ReplyType::kNull) {
-    call.outcome = Outcome::kRefused;  // a watched key has changed
+    call.outcome = Outcome::kRefused;
+    call.aborted = calls_.size();
     return;
   }
   if ((call.listed && reply.elements.size() != call.accesses.size()) ||

@@ -28,6 +28,9 @@ class Trial {
     for (const std::vector<size_t>& log : logs_) OrderWriters(log);
     for (size_t number = 0; number < calls_.size(); ++number) {
       CheckWrites(number);
+      if (calls_[number].aborted != kNever && !IsAbortExplained(calls_[number])) {
+        history_.Blame(Rule::kOnce, "a call was aborted, but no watched key changed", {number});
+      }
       for (const Access& access : calls_[number].accesses) {
         if (!access.seen) continue;
         access.on_log() ? PlaceInLog(number, access) : PlaceInFamily(number, access);
@@ -81,6 +84,15 @@ class Trial {
     } else if (std::ranges::count(counts, 1) != std::ssize(counts)) {
       history_.Blame(rule, "a write is lost or doubled", {number});
     }
+  }
+
+  // An absent key may also abort it when any client deletes a key of the slot (docs/guarantees.md).
+  bool IsAbortExplained(const Call& call) const {
+    if (!call.watch) return false;
+    const Watch watch = *call.watch;
+    return watch.absent || std::ranges::any_of(logs_[watch.log], [&](size_t writer) {
+             return writer < call.aborted && calls_.at(writer).ended > watch.call;
+           });
   }
 
   void PlaceInLog(size_t number, const Access& access) {
