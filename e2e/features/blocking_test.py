@@ -235,6 +235,21 @@ def clients_of_other_proxy(scene: Scene) -> None:
     expect("the killed client's connection", waiter.socket.recv(1), b"")
 
 
+def pause_of_other_proxy(scene: Scene) -> None:
+    scene.client.check("CLIENT PAUSE 600000 WRITE", OK)
+    writer = scene.connect(1)
+    writer.send(command("DEL", "paused"))
+    scene.await_blocked(1, 1)
+    scene.client.check("CLIENT UNPAUSE", OK)
+    expect("the paused write", writer.reply(), b":0")
+    scene.cluster.signal(["proxy-1"], signal.SIGSTOP)
+    try:
+        reply = scene.client.run("CLIENT", "PAUSE", "0")
+    finally:
+        scene.cluster.signal(["proxy-1"], signal.SIGCONT)
+    expect("CLIENT PAUSE beside a stopped proxy", reply.startswith(b"-ERR not every proxy"), True)
+
+
 def departures(scene):
     """The push does not wait until the proxy has noticed the departure, so the proxy may have to put the element back."""
     for behind, later in ((b"", b""), (command("PING") * 10, b""), (b"", command("PING") * 10)):
@@ -362,7 +377,8 @@ def blocking(test):
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
     with two_groups(test) as cluster:
         scenes = (wake_up, oldest_first, shared_by_proxies, one_entry_per_job, no_pipeline_passes, pushes_that_leave_nothing, timeouts,
-                  several_groups, unblock, clients_of_other_proxy, departures, put_back_expiry, killed_leader, moved_slot, crowd, drain)
+                  several_groups, unblock, clients_of_other_proxy, pause_of_other_proxy, departures, put_back_expiry,
+                  killed_leader, moved_slot, crowd, drain)
         play_all(test, [lambda scene=scene: play(scene) for scene in scenes])
 
 

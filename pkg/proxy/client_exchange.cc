@@ -44,9 +44,9 @@ bool ConcernsExchange(const pubsub::Happening& happening) {
 
 ClientExchange::ClientExchange(const Parts& parts)
     : parts_(parts),
-      unanswered_(parts.metrics.AddCounter(
-          "kdb_proxy_unanswered_proxies_total",
-          "Times that CLIENT LIST, KILL or UNBLOCK answered without another proxy")) {}
+      unanswered_(
+          parts.metrics.AddCounter("kdb_proxy_unanswered_proxies_total",
+                                   "Times that a CLIENT command answered without another proxy")) {}
 
 void ClientExchange::Start(size_t receiver, Executor& executor) {
   receiver_ = receiver;
@@ -87,7 +87,8 @@ void ClientExchange::Deliver(std::vector<pubsub::Happening> happenings) {
 
 void ClientExchange::Run(uint64_t caller, ClientRequest request, ClientAnswerDone done) {
   if (NamesOnlyNeighbours(request.filter, caller)) {
-    return RunClientRequest(request, parts_.clients, parts_.clock, std::move(done));
+    return RunClientRequest(request, parts_.clients, parts_.info.pause, parts_.clock,
+                            std::move(done));
   }
   auto ask = [this, request, done = std::move(done)](ClientAnswer own) mutable {
     const uint64_t enough = MostMatches(request.filter);
@@ -97,7 +98,7 @@ void ClientExchange::Run(uint64_t caller, ClientRequest request, ClientAnswerDon
       Ask(request, std::move(gathering));
     });
   };
-  RunClientRequest(request, parts_.clients, parts_.clock, std::move(ask));
+  RunClientRequest(request, parts_.clients, parts_.info.pause, parts_.clock, std::move(ask));
 }
 
 void ClientExchange::Ask(const ClientRequest& request, Gathering gathering) {
@@ -153,6 +154,7 @@ void ClientExchange::End(uint64_t number) {
   const uint64_t missing = asked - std::min(asked, gathering.answered);
   parts_.info.unanswered_proxies.fetch_add(missing);
   unanswered_.Increment(static_cast<double>(missing));
+  gathering.sum.missing_proxies = missing;
   gathering.done(std::move(gathering.sum));
 }
 
@@ -173,7 +175,7 @@ void ClientExchange::OnRequest(std::string_view payload) {
   if (seen_.size() == kRememberedRequests) seen_.pop_front();
   seen_.emplace_back(proxy, number);
   RunClientRequest(
-      *request, parts_.clients, parts_.clock,
+      *request, parts_.clients, parts_.info.pause, parts_.clock,
       [this, proxy, number](const ClientAnswer& answer) { Answer(proxy, number, answer); });
 }
 

@@ -41,9 +41,9 @@ class ClientExchangeTest : public ::testing::Test, pubsub::Uplink {
   }
 
   // A client of proxy 1 asks.
-  void Ask(Verb verb, ClientFilter filter = {}) {
+  void Ask(Verb verb, ClientFilter filter = {}, std::chrono::milliseconds pause = {}) {
     answer_.reset();
-    peers_[1].exchange.Run(IdAt(1, 1), {verb, std::move(filter)},
+    peers_[1].exchange.Run(IdAt(1, 1), {verb, std::move(filter), pause},
                            [this](ClientAnswer answer) { answer_ = std::move(answer); });
     executor_.RunReady();
   }
@@ -131,6 +131,32 @@ TEST_F(ClientExchangeTest, AnswersForItselfWithoutABroker) {
   EXPECT_EQ(unanswered(), 1);
 }
 
+TEST_F(ClientExchangeTest, APauseAndItsEndReachAllProxies) {
+  using std::chrono::seconds;
+  auto expect_everywhere = [this](seconds later, PauseScope scope) {
+    EXPECT_EQ(answer_.value().missing_proxies, 0);
+    for (const Peer& peer : peers_)
+      EXPECT_EQ(peer.info.pause.At(clock_.Monotonic() + later), scope);
+  };
+  Ask(Verb::kPauseWrites, {}, seconds(5));
+  expect_everywhere(seconds(4), PauseScope::kWrites);
+  expect_everywhere(seconds(5), PauseScope::kNothing);
+  Ask(Verb::kPauseAll, {}, seconds(2));
+  expect_everywhere(seconds(1), PauseScope::kAll);
+  Ask(Verb::kUnpause);
+  expect_everywhere(seconds(0), PauseScope::kNothing);
+}
+
+// A proxy of 0.9.0 looks the same: the broker counts it, and it gives no answer.
+TEST_F(ClientExchangeTest, APauseReportsALateProxy) {
+  peers_[2].stopped = true;
+  Ask(Verb::kPauseAll, {}, std::chrono::seconds(5));
+  EXPECT_FALSE(answer_.has_value());
+  PassPatience();
+  EXPECT_EQ(answer_.value().missing_proxies, 1);
+  EXPECT_EQ(peers_[0].info.pause.At(clock_.Monotonic()), PauseScope::kAll);
+}
+
 TEST_F(ClientExchangeTest, AnIdWaitsOnlyForItsProxy) {
   Ask(Verb::kUnblock, {.ids = {IdAt(1, 2)}});
   EXPECT_EQ(answer_.value().count, 0);
@@ -165,6 +191,8 @@ TEST(ClientRequest, RefusesWhatItCannotReadCompletely) {
   EXPECT_FALSE(DecodeClientRequest(bytes + "x"));
   EXPECT_FALSE(DecodeClientRequest("\x09" + bytes.substr(1)));
   EXPECT_FALSE(DecodeClientRequest(EncodeClientRequest({Verb::kUnblock, {}})));
+  for (const auto pause : {-kLongestPause, 2 * kLongestPause})
+    EXPECT_FALSE(DecodeClientRequest(EncodeClientRequest({Verb::kPauseAll, {}, pause})));
 }
 
 }  // namespace

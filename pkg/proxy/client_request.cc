@@ -26,6 +26,10 @@ ClientAnswer DescribeMatching(const ClientFilter& filter, const std::vector<Clie
   return answer;
 }
 
+bool Pauses(ClientRequest::Verb verb) {
+  return verb == ClientRequest::Verb::kPauseWrites || verb == ClientRequest::Verb::kPauseAll;
+}
+
 }  // namespace
 
 bool ClientFilter::Matches(const ClientInfo& client, Clock::Duration now) const {
@@ -58,6 +62,7 @@ std::string EncodeClientRequest(const ClientRequest& request) {
     AppendLittle(bytes, static_cast<uint8_t>(text.has_value()));
     if (text) AppendLengthPrefixed(bytes, *text);
   }
+  if (Pauses(request.verb)) AppendLittle(bytes, static_cast<int64_t>(request.pause.count()));
   return bytes;
 }
 
@@ -73,14 +78,17 @@ std::optional<ClientRequest> DecodeClientRequest(std::string_view bytes) {
   for (const auto member : kFilterTexts) {
     if (in.Little<uint8_t>() != 0) filter.*member = in.LengthPrefixed();
   }
-  if (!in.done() || request.verb < Verb::kList || request.verb > Verb::kUnblockWithError) return {};
-  if (request.verb >= Verb::kUnblock && filter.ids.size() != 1) return {};
+  if (Pauses(request.verb)) request.pause = std::chrono::milliseconds(in.Little<int64_t>());
+  if (!in.done() || request.verb < Verb::kList || request.verb > Verb::kUnpause) return {};
+  const bool unblocks = request.verb == Verb::kUnblock || request.verb == Verb::kUnblockWithError;
+  if (unblocks && filter.ids.size() != 1) return {};
+  if (request.pause.count() < 0 || request.pause > kLongestPause) return {};
   if (!std::ranges::is_sorted(filter.ids)) return {};
   return request;
 }
 
-void RunClientRequest(const ClientRequest& request, ClientDirectory& clients, const Clock& clock,
-                      ClientAnswerDone done) {
+void RunClientRequest(const ClientRequest& request, ClientDirectory& clients, ClientPause& pause,
+                      const Clock& clock, ClientAnswerDone done) {
   const ClientFilter& filter = request.filter;
   switch (request.verb) {
     case ClientRequest::Verb::kList:
@@ -97,6 +105,15 @@ void RunClientRequest(const ClientRequest& request, ClientDirectory& clients, co
       return clients.Unblock(
           filter.ids.front(), request.verb == ClientRequest::Verb::kUnblockWithError,
           [done = std::move(done)](bool was_blocked) mutable { done({was_blocked ? 1U : 0U}); });
+    case ClientRequest::Verb::kPauseWrites:
+      pause.Extend(PauseScope::kWrites, clock.Monotonic() + request.pause);
+      return done({});
+    case ClientRequest::Verb::kPauseAll:
+      pause.Extend(PauseScope::kAll, clock.Monotonic() + request.pause);
+      return done({});
+    case ClientRequest::Verb::kUnpause:
+      pause.End();
+      return done({});
   }
 }
 

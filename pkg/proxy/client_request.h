@@ -1,6 +1,7 @@
-// CLIENT LIST, KILL and UNBLOCK, in a form that any proxy can run on its own clients.
+// CLIENT LIST, KILL, UNBLOCK, PAUSE and UNPAUSE, in a form that any proxy can run on its clients.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -12,6 +13,9 @@
 #include "pkg/proxy/proxy_info.h"
 
 namespace kdb::proxy {
+
+// Longer times would overflow the clock's nanoseconds.
+inline constexpr std::chrono::milliseconds kLongestPause = std::chrono::hours(24 * 365 * 100);
 
 // A client must match all fields that are set.
 struct ClientFilter {
@@ -27,11 +31,20 @@ struct ClientFilter {
 };
 
 struct ClientRequest {
-  // Other proxies read these values.
-  enum class Verb : uint8_t { kList = 1, kKill = 2, kUnblock = 3, kUnblockWithError = 4 };
+  // Other proxies read these values. Those of 0.9.0 do not answer the last three.
+  enum class Verb : uint8_t {
+    kList = 1,
+    kKill = 2,
+    kUnblock = 3,
+    kUnblockWithError = 4,
+    kPauseWrites = 5,
+    kPauseAll = 6,
+    kUnpause = 7,
+  };
 
   Verb verb = Verb::kList;
-  ClientFilter filter;  // to unblock, it has one id and nothing else
+  ClientFilter filter;                   // to unblock, it has one id and nothing else
+  std::chrono::milliseconds pause = {};  // its length, up to kLongestPause
 };
 
 struct ClientAnswer {
@@ -42,6 +55,7 @@ struct ClientAnswer {
 
   uint64_t count = 0;            // of the clients that were listed, killed or unblocked
   std::vector<Line> lines = {};  // of CLIENT LIST, by id
+  uint64_t missing_proxies = 0;  // that did not answer in time; ClusterClients sets it
 
   void Add(ClientAnswer other);
 };
@@ -53,8 +67,8 @@ std::optional<ClientRequest> DecodeClientRequest(std::string_view bytes);
 
 // Runs the request on this proxy's clients. `done` may be called on any thread. `clients` and
 // `clock` outlive that call.
-void RunClientRequest(const ClientRequest& request, ClientDirectory& clients, const Clock& clock,
-                      ClientAnswerDone done);
+void RunClientRequest(const ClientRequest& request, ClientDirectory& clients, ClientPause& pause,
+                      const Clock& clock, ClientAnswerDone done);
 
 // The clients of all proxies. Thread-safe.
 class ClusterClients {

@@ -1,4 +1,4 @@
-// CLIENT KILL, which covers all proxies, and CLIENT PAUSE and UNPAUSE, which act on this proxy.
+// CLIENT KILL, PAUSE and UNPAUSE, which cover all proxies.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -14,9 +14,6 @@
 
 namespace kdb::proxy {
 namespace {
-
-// Longer times would overflow the clock's nanoseconds.
-constexpr std::chrono::milliseconds kLongestPause = std::chrono::hours(24 * 365 * 100);
 
 struct KillFilter : ClientFilter {
   bool skips_caller = true;
@@ -87,6 +84,19 @@ void ClientKill(LocalCall& call) {
   call.proxy.cluster_clients.Run(call.client.id, std::move(request), std::move(reply));
 }
 
+// A caller that gets OK may go on to switch its writers over, so a missing proxy is an error. The
+// other proxies keep the change, because undoing a pause would also end earlier ones.
+void ChangePause(LocalCall& call, ClientRequest request) {
+  auto reply = [done = call.Later()](const ClientAnswer& answer) mutable {
+    if (answer.missing_proxies == 0) return done("+OK\r\n");
+    done(
+        "-ERR not every proxy has confirmed this command, and only those that did are known to "
+        "obey it; "
+        "a proxy is stalled or older than 0.10.0, or no shard group has a leader\r\n");
+  };
+  call.proxy.cluster_clients.Run(call.client.id, std::move(request), std::move(reply));
+}
+
 void ClientPauseCommand(LocalCall& call) {
   if (call.args.size() > 4) return ReplyBadSubcommand(call);
   const std::string mode = call.args.size() == 4 ? redis::ToLower(call.args[3]) : "all";
@@ -97,15 +107,11 @@ void ClientPauseCommand(LocalCall& call) {
   if (!millis) return call.reply.Error("ERR timeout is not an integer or out of range");
   if (*millis < 0) return call.reply.Error("ERR timeout is negative");
   const auto length = std::min(std::chrono::milliseconds(*millis), kLongestPause);
-  call.proxy.info.pause.Extend(mode == "all" ? PauseScope::kAll : PauseScope::kWrites,
-                               call.proxy.clock.Monotonic() + length);
-  call.reply.Ok();
+  using Verb = ClientRequest::Verb;
+  ChangePause(call, {mode == "all" ? Verb::kPauseAll : Verb::kPauseWrites, {}, length});
 }
 
-void ClientUnpause(LocalCall& call) {
-  call.proxy.info.pause.End();
-  call.reply.Ok();
-}
+void ClientUnpause(LocalCall& call) { ChangePause(call, {ClientRequest::Verb::kUnpause, {}}); }
 
 }  // namespace
 

@@ -132,6 +132,15 @@ TEST_F(LocalClientTest, APauseIsNeverShortenedOrNarrowed) {
   EXPECT_EQ(info_.pause.At(clock_.now), PauseScope::kNothing);
 }
 
+TEST_F(LocalClientTest, APauseFailsIfAProxyIsMissingButStaysInForce) {
+  EXPECT_EQ(Run({"client", "pause", "0"}), "+OK\r\n");
+  missing_proxies_ = 1;
+  EXPECT_THAT(Run({"client", "pause", "2000", "WRITE"}), HasSubstr("-ERR not every proxy"));
+  EXPECT_EQ(info_.pause.At(clock_.now), PauseScope::kWrites);
+  EXPECT_THAT(Run({"client", "unpause"}), HasSubstr("-ERR not every proxy"));
+  EXPECT_EQ(info_.pause.At(clock_.now), PauseScope::kNothing);
+}
+
 TEST_F(LocalClientTest, PrefixesAddUpToALimit) {
   EXPECT_EQ(Run({"client", "tracking", "on", "bcast", "prefix", "b"}), "+OK\r\n");
   EXPECT_EQ(Run({"client", "tracking", "on", "bcast", "prefix", "a"}), "+OK\r\n");

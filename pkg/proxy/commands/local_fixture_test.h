@@ -67,17 +67,24 @@ class ScriptedClients final : public ClientDirectory {
   BlockedCounts blocked_counts;
 };
 
-// A cluster of one proxy.
+// A cluster of one proxy, and `missing` more that never answer.
 class OnlyOwnClients final : public ClusterClients {
  public:
-  OnlyOwnClients(ClientDirectory& clients, const Clock& clock) : clients_(clients), clock_(clock) {}
+  OnlyOwnClients(ClientDirectory& clients, ClientPause& pause, const Clock& clock, uint64_t missing)
+      : clients_(clients), pause_(pause), clock_(clock), missing_(missing) {}
   void Run(uint64_t /*caller*/, ClientRequest request, ClientAnswerDone done) override {
-    RunClientRequest(request, clients_, clock_, std::move(done));
+    RunClientRequest(request, clients_, pause_, clock_,
+                     [missing = missing_, done = std::move(done)](ClientAnswer answer) mutable {
+                       answer.missing_proxies = missing;
+                       done(std::move(answer));
+                     });
   }
 
  private:
   ClientDirectory& clients_;
+  ClientPause& pause_;
   const Clock& clock_;
+  const uint64_t missing_;
 };
 
 class LocalCommandTest : public ::testing::Test {
@@ -105,6 +112,7 @@ class LocalCommandTest : public ::testing::Test {
   ScriptedCatalog catalog_;
   ScriptedClients clients_;
   ClientInfo client_;
+  uint64_t missing_proxies_ = 0;
   bool closed_ = false;               // by CloseAfterReply
   std::optional<std::string> later_;  // what Later's Done was given
   UsageTotals usage_;
@@ -190,7 +198,7 @@ inline std::string LocalCommandTest::Run(const std::vector<std::string_view>& ar
   if (!status.ok())
     return "refused: " + std::string(status.message().data(), status.message().size());
   Users users(*passwords_, obs::NullLogger(), [] {});
-  OnlyOwnClients cluster_clients(clients_, clock_);
+  OnlyOwnClients cluster_clients(clients_, info_.pause, clock_, missing_proxies_);
   ProxyContext proxy{info_, users, denials_, catalog_, clock_, clients_, cluster_clients};
   Call call(*this, *command, args, proxy);
   later_.reset();

@@ -213,7 +213,7 @@ TEST_F(LocalInfoTest, DoesNotAskMetaWhenNobodyWantsItsSection) {
 
 TEST_F(LocalInfoTest, EveryLineIsAFieldOrAHeading) {
   Users users(open_, obs::NullLogger(), [] {});
-  OnlyOwnClients cluster_clients(clients_, clock_);
+  OnlyOwnClients cluster_clients(clients_, info_.pause, clock_, missing_proxies_);
   const ProxyContext proxy{info_, users, denials_, catalog_, clock_, clients_, cluster_clients};
   const std::string text = InfoSections(proxy, usage_, {"all"}, {1, 2});
   for (absl::string_view line : absl::StrSplit(text, "\r\n")) {
