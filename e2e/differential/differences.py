@@ -206,15 +206,23 @@ INFO_OURS = {"eraftkdb_version", "expired_subkeys", "total_blocking_keys", "tota
 INFO_WITH_AOF = {"aof_pending_rewrite", "aof_delayed_fsync"}  # the test's Redis has no append-only file
 INFO_BY_USE = ("Commandstats", "Errorstats", "Latencystats", "Keyspace")  # whose fields tell what was done
 
+# The values of fields with these prefixes describe the process, or how it stores data.
+INFO_OWN_VALUES = ("redis_version", "process_id", "run_id", "tcp_port", "server_time_usec", "uptime_", "used_memory", "used_cpu_",
+                   "mem_fragmentation_", "lazyfree", "instantaneous_", "total_net_output_bytes", "aof_enabled",
+                   "rdb_changes_since_last_save", "rdb_last_save_time", "repl_backlog_size")
+# These count what the clients of one proxy did. info_test.py compares them.
+INFO_COUNTS = ("connected_clients", "blocked_clients", "tracking_", "clients_in_timeout_table", "number_of_cached_scripts", "total_connections_received",
+               "total_commands_processed", "total_net_input_bytes", "total_error_replies", "keyspace_", "pubsub", "expired_keys")
+
 
 def info_sections(reply):
-    """{heading: its fields' names}, without our own section."""
+    """{heading: {field: value}}, without our own section."""
     sections, fields = {}, None
     for line in info_text(reply).split("\r\n"):
         if line.startswith("# "):
-            fields = sections.setdefault(line[2:], set())
+            fields = sections.setdefault(line[2:], {})
         elif line:
-            fields.add(line.partition(":")[0])
+            name, _, fields[name] = line.partition(":")
     sections.pop("Meta", None)
     return sections
 
@@ -225,13 +233,20 @@ def keyspace_counts(reply):
     return [line.partition(",avg_ttl=")[0] for line in lines if line]
 
 
+def unequal_info(ours: Reply, theirs: Reply, skipped: tuple[str, ...]) -> list[str]:
+    """Describes our fields that Redis lacks, or whose values differ although no prefix in `skipped` covers them."""
+    yours = info_sections(theirs)
+    return [f"{name}: {value}, not {yours[heading].get(name)}"
+            for heading, fields in info_sections(ours).items() if heading not in INFO_BY_USE
+            for name, value in fields.items() if name not in INFO_OURS | INFO_WITH_AOF
+            if name not in yours[heading] or (value != yours[heading][name] and not name.startswith(skipped))]
+
+
 def same_info(_, ours, theirs):
-    """The same sections in the same order; each of our fields is one of Redis's, or named above."""
+    """The same sections in the same order; each of our fields is one of Redis's with its value, or named above."""
     if ours.kind != theirs.kind or ours.is_error():
         return False
-    ours, theirs = info_sections(ours), info_sections(theirs)
-    return list(ours) == list(theirs) and all(
-        ours[heading] <= theirs[heading] | INFO_OURS | INFO_WITH_AOF for heading in ours if heading not in INFO_BY_USE)
+    return list(info_sections(ours)) == list(info_sections(theirs)) and not unequal_info(ours, theirs, INFO_OWN_VALUES + INFO_COUNTS)
 
 
 def any_integer(_, ours, theirs):
@@ -276,7 +291,7 @@ DIFFERENCES = [
     Difference(("command|count",), "we have other commands", any_integer),
     Difference(("command|docs",), "the texts are our own, as the history of commands is Redis's", same_docs),
     Difference(("config|get",), "we have fewer settings, by name and so called, however the pattern was written", same_settings),
-    Difference(("info",), "facts of another server; sections, their order and the names of fields are compared", same_info),
+    Difference(("info",), "facts of another process, and counts of one proxy; all other values are compared", same_info),
 ]
 
 

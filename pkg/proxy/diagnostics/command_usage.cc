@@ -51,6 +51,29 @@ bool IsNull(std::string_view reply) {
   return reply.starts_with("$-1\r\n") || reply.starts_with("_\r\n");
 }
 
+// Whether the reply has only what a read of a missing collection gives: nulls, zeros, the -2 of
+// HTTL, and a cursor at its end.
+bool ShowsNothing(std::string_view reply) {
+  if (reply == "*2\r\n$1\r\n0\r\n*0\r\n") return true;
+  while (!reply.empty()) {
+    const bool is_header = reply[0] == '*' || reply[0] == '%' || reply[0] == '~';
+    const bool is_nothing =
+        IsNull(reply) || reply.starts_with(":0\r") || reply.starts_with(":-2\r");
+    if (!is_header && !is_nothing) return false;
+    reply.remove_prefix(std::min(reply.find('\n'), reply.size() - 1) + 1);
+  }
+  return true;
+}
+
+bool ReadsOneCollection(const redis::Command& command) {
+  namespace category = redis::acl;
+  constexpr uint32_t kCollections = category::kHash | category::kList | category::kSet |
+                                    category::kSortedSet | category::kStream | category::kGeo;
+  return (command.flags & redis::kReadonly) != 0 && (command.categories & kCollections) != 0 &&
+         command.first_key != 0 && command.first_key == command.last_key &&
+         command.find_keys == nullptr;
+}
+
 }  // namespace
 
 // --- LatencyHistogram.
@@ -130,8 +153,12 @@ uint16_t CommandIndex::Of(const redis::Command* command) const {
 
 // --- UsageCounter.
 
-UsageCounter::UsageCounter(const CommandIndex& index) : misses_(index.size()) {
-  for (size_t i = 1; i < index.size(); ++i) misses_[i] = index.At(static_cast<uint16_t>(i))->miss;
+UsageCounter::UsageCounter(const CommandIndex& index) : lookups_(index.size()) {
+  for (size_t i = 1; i < index.size(); ++i) {
+    const redis::Command& command = *index.At(static_cast<uint16_t>(i));
+    if (command.miss != redis::Miss::kUnknown || ReadsOneCollection(command))
+      lookups_[i] = command.miss;
+  }
   usage_.commands.resize(index.size());
 }
 
@@ -144,8 +171,8 @@ void UsageCounter::Note(uint16_t command, nanoseconds latency, std::string_view 
       return;
     }
     ++use.failed;
-  } else if (misses_[command] != redis::Miss::kUnknown) {
-    NoteLookup(misses_[command], reply);
+  } else if (const std::optional<redis::Miss> miss = lookups_[command]) {
+    NoteLookup(*miss, reply);
   }
   ++use.calls;
   use.spent += latency;
@@ -167,11 +194,12 @@ void UsageCounter::NoteLookup(redis::Miss miss, std::string_view reply) {
   bool missed = false;
   switch (miss) {
     case redis::Miss::kUnknown:
-      return;
+      missed = ShowsNothing(reply);
+      break;
     case redis::Miss::kNulls:
       return CountElements(reply);
     case redis::Miss::kNull:
-      missed = IsNull(reply);
+      missed = IsNull(reply) || reply == "*-1\r\n" || reply == "*0\r\n";
       break;
     case redis::Miss::kMinusTwo:
       missed = reply == ":-2\r\n";

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -69,8 +70,8 @@ struct CommandUsage {
   std::vector<CommandUse> commands;                     // by CommandIndex
   std::map<std::string, uint64_t, std::less<>> errors;  // replies, by code; see kMostErrorCodes
   uint64_t error_replies = 0;
-  // Keys looked up and found, or not, by commands whose reply tells: GET GETDEL GETEX GETSET MGET
-  // TTL PTTL EXPIRETIME PEXPIRETIME TYPE.
+  // Keys looked up and found, or not, as far as the replies tell: by rows with a redis::Miss, and
+  // by reads of one collection. Such a read misses if it finds no element.
   uint64_t hits = 0;
   uint64_t misses = 0;
 
@@ -91,7 +92,7 @@ class UsageCounter {
   void NoteLookup(redis::Miss miss, std::string_view reply);
   void CountElements(std::string_view array);
 
-  std::vector<redis::Miss> misses_;  // by CommandIndex
+  std::vector<std::optional<redis::Miss>> lookups_;  // by CommandIndex; unset: it does not count
   CommandUsage usage_;
 };
 

@@ -41,6 +41,29 @@ TEST_F(CommandUsageTest, RepliesTellOfKeysFound) {
   EXPECT_EQ(Lookups("set", "$-1\r\n"), Pair(0, 0));
 }
 
+TEST_F(CommandUsageTest, AReadOfACollectionMissesIfItFindsNothing) {
+  struct Case {
+    std::string_view command, hit, miss;
+  };
+  for (const auto& [command, hit, miss] :
+       std::initializer_list<Case>{{"hget", "$0\r\n\r\n", "$-1\r\n"},
+                                   {"hmget", "*2\r\n_\r\n$1\r\nv\r\n", "*2\r\n_\r\n_\r\n"},
+                                   {"hgetall", "%1\r\n$1\r\nf\r\n$1\r\nv\r\n", "%0\r\n"},
+                                   {"httl", "*2\r\n:-2\r\n:-1\r\n", "*1\r\n:-2\r\n"},
+                                   {"hscan", "*2\r\n$1\r\n7\r\n*0\r\n", "*2\r\n$1\r\n0\r\n*0\r\n"},
+                                   {"llen", ":10\r\n", ":0\r\n"},
+                                   {"lpos", ":0\r\n", "*0\r\n"},
+                                   {"smembers", "~1\r\n$1\r\n0\r\n", "~0\r\n"},
+                                   {"zscore", ",0\r\n", "_\r\n"},
+                                   {"zrank", ":0\r\n", "*-1\r\n"},
+                                   {"xlen", ":1\r\n", ":0\r\n"}}) {
+    EXPECT_EQ(Lookups(command, hit), Pair(1, 0)) << command;
+    EXPECT_EQ(Lookups(command, miss), Pair(0, 1)) << command;
+  }
+  for (std::string_view other : {"hdel", "lpop", "sinter", "zunion", "xread"})
+    EXPECT_EQ(Lookups(other, "*0\r\n"), Pair(0, 0)) << other;
+}
+
 TEST_F(CommandUsageTest, EveryElementOfMgetCounts) {
   EXPECT_EQ(Lookups("mget", "*4\r\n$1\r\nx\r\n$-1\r\n$4\r\n\r\n$9\r\n$0\r\n\r\n"), Pair(3, 1));
   EXPECT_EQ(Lookups("mget", "*2\r\n_\r\n_\r\n"), Pair(0, 2));
@@ -49,7 +72,10 @@ TEST_F(CommandUsageTest, EveryElementOfMgetCounts) {
 // Whatever a server sends.
 TEST_F(CommandUsageTest, ACutReplyDoesNoHarm) {
   const std::string whole = "*3\r\n$1\r\nx\r\n$-1\r\n$2\r\nyz\r\n";
-  for (size_t n = 0; n <= whole.size(); ++n) Lookups("mget", whole.substr(0, n));
+  for (size_t n = 0; n <= whole.size(); ++n) {
+    Lookups("mget", whole.substr(0, n));
+    Lookups("hmget", whole.substr(0, n));
+  }
   Lookups("mget", "*1\r\n$99999999999999999999\r\n");
   Lookups("mget", "*1\r\n$18446744073709551615\r\nx\r\n");
   Lookups("mget", "*1\r\n$18446744073709551588\r\nx\r\n");  // would lead back

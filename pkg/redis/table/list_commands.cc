@@ -78,6 +78,7 @@ constexpr Command kListCommands[] = {
              "O(log N + M) for M elements returned"),
     kLists.Read("lpos", -3, Key(1, kRO | kAccess))
         .Level(kCollectionLevel)
+        .Misses(Miss::kNull)
         .Doc("6.0.6", "key element [RANK rank] [COUNT num-matches] [MAXLEN len]",
              "Returns the indexes of an element", "O(N)"),
     kLists.Write("lpush", -3, Key(1, kRW | kInsert))

@@ -147,6 +147,7 @@ constexpr Command kSortedSetCommands[] = {
              "Stores the result of ZRANGE", "O(M log N) for M elements"),
     kSortedSets.Read("zrank", -3, Key(1, kRO | kAccess))
         .Level(kCollectionLevel)
+        .Misses(Miss::kNull)
         .Fast()
         .Doc("2.0.0", "key member [WITHSCORE]",
              "Returns a member's rank, counted from the lowest score", "O(log N)"),
@@ -189,6 +190,7 @@ constexpr Command kSortedSetCommands[] = {
              "ZRANGEBYSCORE, highest first", "O(log N + M) for M elements returned"),
     kSortedSets.Read("zrevrank", -3, Key(1, kRO | kAccess))
         .Level(kCollectionLevel)
+        .Misses(Miss::kNull)
         .Fast()
         .Doc("2.0.0", "key member [WITHSCORE]",
              "Returns a member's rank, counted from the highest score", "O(log N)"),
