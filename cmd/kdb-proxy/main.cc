@@ -146,8 +146,8 @@ absl::Status Run(int argc, char** argv) {
   process::BlockSignals();
   obs::Logger logger = process::NewLogger(kProgram, flags.log);
   process::LimitGrpcLog(logger);
-  process::FitToDescriptors(*logger, process::kProxyDescriptors, "max-clients",
-                            &options.max_clients);
+  options.room_for_clients = process::FitToDescriptors(*logger, process::kProxyDescriptors,
+                                                       "max-clients", &options.max_clients);
   SystemClock clock;
   obs::Registry metrics = process::NewRegistry();
   const process::MemoryWatch memory_watch(memory, metrics);

@@ -73,20 +73,21 @@ void AddPortSettings(config::Settings& settings, rpc::ServerOptions* port) {
       milliseconds(100), milliseconds(600'000));
 }
 
-void FitToDescriptors(spdlog::logger& logger, uint64_t reserved, const std::string& setting,
-                      uint64_t* connections) {
+uint64_t FitToDescriptors(spdlog::logger& logger, uint64_t reserved, const std::string& setting,
+                          uint64_t* connections) {
   rlimit limit{};
   KDB_CHECK(getrlimit(RLIMIT_NOFILE, &limit) == 0, "{}", errno);
   const rlim_t soft = std::exchange(limit.rlim_cur, limit.rlim_max);
   if (setrlimit(RLIMIT_NOFILE, &limit) != 0) limit.rlim_cur = soft;
   const uint64_t all = limit.rlim_cur;
   const uint64_t room = std::max(all - std::min(all, reserved), all / 2);
-  if (room >= *connections) return;
+  if (room >= *connections) return room;
   logger.warn(
       "{} is {}, not {}: this process can open only {} files (ulimit -n) and needs some of them "
       "for other purposes",
       setting, room, *connections, all);
   *connections = room;
+  return room;
 }
 
 void BlockSignals() {

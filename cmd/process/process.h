@@ -40,9 +40,10 @@ inline constexpr uint64_t kStorageDescriptors = 19'000;
 inline constexpr uint64_t kProxyDescriptors = 512;
 
 // Raises the limit of open descriptors as far as it may be raised, and lowers *connections, the
-// value of a setting, to what leaves room for `reserved`, or half; says so.
-void FitToDescriptors(spdlog::logger& logger, uint64_t reserved, const std::string& setting,
-                      uint64_t* connections);
+// value of a setting, to what leaves room for `reserved`, or half; says so. Returns the most
+// connections that fit.
+uint64_t FitToDescriptors(spdlog::logger& logger, uint64_t reserved, const std::string& setting,
+                          uint64_t* connections);
 
 // Blocks SIGINT and SIGTERM in this thread and those it starts, and ignores SIGPIPE: call it first.
 void BlockSignals();

@@ -35,6 +35,11 @@ TEST_F(FitToDescriptorsTest, RaisesTheLimitAsFarAsItMay) {
 
 TEST_F(FitToDescriptorsTest, LeavesRoomForOtherFiles) { EXPECT_EQ(Fit(16, most()), most() - 16); }
 
+TEST_F(FitToDescriptorsTest, ReturnsTheRoomAlsoIfTheSettingIsLower) {
+  uint64_t connections = 1;
+  EXPECT_EQ(FitToDescriptors(*obs::NullLogger(), 16, "connections", &connections), most() - 16);
+}
+
 TEST_F(FitToDescriptorsTest, OtherFilesTakeHalfAtMost) {
   EXPECT_EQ(Fit(most() - 1, most()), most() / 2);
   EXPECT_EQ(Fit(most() - 1, most() / 2), most() / 2);

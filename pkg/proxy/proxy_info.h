@@ -47,8 +47,9 @@ struct ProxyInfo {
   bool cluster_mode = false;     // it answers clients of Redis Cluster
   std::string cluster_announce;  // host:port; empty: the address of each client's socket
   size_t max_bulk_bytes = 0;
-  Clock::Duration deadline{};  // of a command
-  Clock::Duration started{};   // monotonic
+  uint64_t room_for_clients = UINT64_MAX;  // by the limit of open files
+  Clock::Duration deadline{};              // of a command
+  Clock::Duration started{};               // monotonic
 
   mutable std::atomic<size_t> max_clients{0};  // CONFIG SET maxclients
   std::atomic<int64_t> certain_replicas{0};    // of the newest catalog; see local_replication.h

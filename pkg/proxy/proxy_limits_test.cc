@@ -87,6 +87,17 @@ TEST_F(ProxyServerTest, RefusesMoreThanMaxClients) {
   Expect(first, "PING", "+PONG\r\n");
 }
 
+TEST_F(ProxyServerTest, MaxClientsCannotBeSetAboveTheLimitOfOpenFiles) {
+  options_.max_clients = 100;
+  options_.room_for_clients = 128;
+  Start();
+  Client client(server_->port());
+  client.Send("CONFIG SET maxclients 129\r\n");
+  EXPECT_TRUE(client.ReadLine().ends_with("number of clients, try with 128"));
+  Expect(client, "CONFIG GET maxclients", "*2\r\n$10\r\nmaxclients\r\n$3\r\n100\r\n");
+  Expect(client, "CONFIG SET maxclients 128", "+OK\r\n");
+}
+
 // Clients write a command as a whole before they read.
 TEST_F(ProxyServerTest, ACommandOverALimitIsReadToItsEndAndAnswered) {
   options_.max_bulk_bytes = 1 << 20;

@@ -74,6 +74,7 @@ ProxyServer::ProxyServer(const ProxyOptions& options, const Clock& clock, Random
   info_.cluster_mode = options.redis_mode == "cluster";
   info_.cluster_announce = options.cluster_announce;
   info_.max_clients = options.max_clients;
+  info_.room_for_clients = options.room_for_clients;
   info_.deadline = options.deadline;
   info_.started = clock_.Monotonic();
   reporter_.emplace(fmt::format("{}/{}", options.name, info_.run_id), HostName(), info_.started,

@@ -48,6 +48,7 @@ struct ProxyOptions {
   // In a drain a client's connection ends with its next reply, or after so long a silence.
   std::chrono::milliseconds last_command{1000};
   uint64_t max_clients = 10'000;
+  uint64_t room_for_clients = UINT64_MAX;  // by the limit of open files
   uint64_t max_bulk_bytes = 16 << 20;
   uint64_t max_request_bytes = 32 << 20;
   uint64_t max_key_bytes = 1 << 20;  // of a key that a command may create

@@ -70,8 +70,17 @@ std::string SetInteger(std::string_view value, int64_t min, int64_t max,
 }
 
 std::string SetMaxClients(const ProxyContext& proxy, std::string_view value) {
-  return SetInteger(value, 1, UINT32_MAX,
-                    [&](int64_t n) { proxy.info.max_clients = static_cast<size_t>(n); });
+  size_t clients = 0;
+  std::string why =
+      SetInteger(value, 1, UINT32_MAX, [&](int64_t n) { clients = static_cast<size_t>(n); });
+  if (!why.empty()) return why;
+  if (clients > proxy.info.room_for_clients) {
+    return fmt::format(
+        "The operating system is not able to handle the specified number of clients, try with {}",
+        proxy.info.room_for_clients);
+  }
+  proxy.info.max_clients = clients;
+  return {};
 }
 
 std::string SlowerThan(const ProxyContext& proxy) {
