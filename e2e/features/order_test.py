@@ -265,7 +265,7 @@ def bulk_deletes(cluster, one, other):
     before = rounds()
     expect("the replies", one.pipeline([args for key in keys for args in (["DEL", key], ["HSET", key, "f", key])]), [b":1"] * 2000)
     expect("the hashes", other.pipeline([["HGET", key, "f"] for key in keys]), [key.encode() for key in keys])
-    expect("whether they shared transactions", rounds() > before, cluster.test.args.groups > 1)
+    expect("ops in cross-shard transactions", rounds(), before)
 
 
 def held_messages(cluster, one, other):

@@ -80,7 +80,7 @@ void Coordinator::Schedule() {
     if (ahead.HasClient(*member)) continue;
     const std::vector<uint64_t> groups = GroupsOf(*member);
     const Locking locking = LockingOf(*member, groups);
-    if (std::optional<routing::Reply> reply = Refusal(op, groups, locking)) {
+    if (std::optional<routing::Reply> reply = Refusal(op, groups)) {
       ahead.AddClient(*member);  // the router may still send the op another way
       refused.emplace_back(&op, *std::move(reply));
       waiting_.erase(member);
@@ -155,14 +155,9 @@ bool Coordinator::IsReady(const Member& member, const std::vector<uint64_t>& gro
 }
 
 std::optional<routing::Reply> Coordinator::Refusal(const routing::ShardOp& op,
-                                                   const std::vector<uint64_t>& groups,
-                                                   Locking locking) {
+                                                   const std::vector<uint64_t>& groups) {
   using routing::Reply;
   using routing::ReplyKind;
-  // A burst of deletes is not worth slot locks. The router sends the op to its group instead.
-  if (op.joined_deletes && locking == Locking::kSlots) {
-    return Reply(std::string(kOldLevelReply), ReplyKind::kNoRound);
-  }
   if (const uint64_t lost = FindAbandoned(router_, groups); lost != 0) {
     return Reply(routing::RescueReply(lost), ReplyKind::kAbandoned);
   }

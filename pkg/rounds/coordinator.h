@@ -59,7 +59,7 @@ class Coordinator final : public routing::CrossGroup {
   bool IsReady(const Member& member, const std::vector<uint64_t>& groups, Locking locking);
   // Returns the error if one of the groups is abandoned, or too old for the op.
   std::optional<routing::Reply> Refusal(const routing::ShardOp& op,
-                                        const std::vector<uint64_t>& groups, Locking locking);
+                                        const std::vector<uint64_t>& groups);
   void Greet(uint64_t gid);
   bool AnyBelow(uint32_t level, const std::vector<uint64_t>& groups) const;
   // Returns the draft that takes the member, perhaps a new one. Null: it has to wait.

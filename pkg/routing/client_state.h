@@ -14,6 +14,7 @@ struct ClientState {
   bool withdrawn = false;
   bool woken = false;  // OpPlaces has it in its list
   Clock::Duration deadline = ClientHandle::kNoDeadline;
+  Clock::Duration advanced_at{};  // when its oldest op last got a group's reply
   uint64_t last_turn = 0;  // the last of the router's deferrals in which its op used up an entry
   ScriptKeysListener script_keys;  // may be null
   ClientOrder order;

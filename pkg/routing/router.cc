@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "pkg/base/mutant.h"
-#include "pkg/routing/order/delete_bursts.h"
 #include "pkg/routing/parts/cut.h"
 #include "pkg/routing/scripts/bursts.h"
 #include "pkg/routing/scripts/op_scripts.h"
@@ -90,6 +89,7 @@ void Router::SetCatalog(std::shared_ptr<const shard::SlotTable> table) {
 
 void Router::Route(OpPtr op) {
   if (op->unwanted()) return live_.Drop(std::move(op));
+  if (op->in_long_pipeline) live_.ExtendDeadline(*op);
   if (const uint64_t target = op->target; target != 0) return Dispatch(std::move(op), target);
   if (op->slots.empty()) {
     if (!routes_.any_owner()) return places_.Park(std::move(op));
@@ -112,8 +112,6 @@ void Router::Route(OpPtr op) {
 
 void Router::RouteAcross(OpPtr op) {
   op->refused_by = 0;
-  // Its burst has failed, and one of its slots has moved. It must not be cut for that.
-  if (std::exchange(op->joined_deletes, false)) op->crossing = Crossing::kAsNeeded;
   const bool atomic = cross_group_ != nullptr && options_.atomic_multi_key &&
                       op->crossing == Crossing::kAsNeeded && MayBeAtomic(*op) &&
                       !(op->writes() && KDB_MUTANT(mset_is_cut));
@@ -143,11 +141,10 @@ void Router::Dispatch(OpPtr op, uint64_t gid) {
   Way way = WayOf(*op, gid, session);
   // A cluster's only group neither lends nor moves slots.
   way.chains = session.apply_level() >= kOrderLevel || !routes_.several_groups();
-  if (cross_group_ != nullptr && routes_.several_groups() &&
-      (TakesTurns(*op) || MayLeadDeletes(*op))) {
+  if (cross_group_ != nullptr && routes_.several_groups() && TakesTurns(*op)) {
     // By the next flush, the rest of its pipeline has arrived.
     if (op->place == Place::kNew) return places_.Keep(std::move(op), Place::kBehind);
-    if (PrefersRound(*op, way) || BeginsDeleteBurst(*op)) return Borrow(std::move(op));
+    if (PrefersRound(*op, way)) return Borrow(std::move(op));
   }
   if (MayBeTried(*op, session)) {
     const Way as_read{Place::kReading, gid, session.forming_read_batch(*op)};
@@ -165,7 +162,7 @@ void Router::Dispatch(OpPtr op, uint64_t gid) {
 
 // Only an op that begins a turn looks for a burst, so a long pipeline is not walked for each op.
 bool Router::PrefersRound(ShardOp& op, const Way& way) {
-  if (!TakesTurns(op) || !op.order->WouldAdmit(op, way)) return false;
+  if (!op.order->WouldAdmit(op, way)) return false;
   if (op.crossing != Crossing::kAsNeeded || op.reach == Reach::kOneGroup) return false;
   if (op.script_id != 0 && hints_.Borrows(ScriptUseOf(op))) {
     op.crossing = Crossing::kStrays;
@@ -175,13 +172,6 @@ bool Router::PrefersRound(ShardOp& op, const Way& way) {
                            op.order->In(Place::kLogged, way.gid) == nullptr &&
                            op.order->In(Place::kReading, way.gid) == nullptr;
   return begins_turn && MarkBurst(op, routes_, groups_, hints_);
-}
-
-// Only a delete whose earlier writes have ended, or are in rounds, looks for a burst.
-bool Router::BeginsDeleteBurst(ShardOp& op) {
-  return op.place == Place::kBehind && MayLeadDeletes(op) &&
-         op.order->WouldAdmit(op, {.place = Place::kRound}) &&
-         MarkDeleteBurst(op, routes_, groups_);
 }
 
 void Router::Borrow(OpPtr op) {
@@ -200,7 +190,7 @@ void Router::Borrow(OpPtr op) {
   taken.setback = Setback::kNone;
   taken.timeout_reason = Awaited::kRounds;
   taken.cursor.clear();
-  if (!taken.joined_deletes) slots_.tally().CountRound(taken);
+  slots_.tally().CountRound(taken);
   places_.Keep(std::move(op), Place::kRound);
   cross_group_->Take(taken);
 }

@@ -142,9 +142,8 @@ class Router final : private SessionListener {
   // These two leave the op waiting if its client's order says so.
   void Dispatch(OpPtr op, uint64_t gid);
   void Borrow(OpPtr op);
-  // These two say whether a round is faster for an op with one group, and then set its `crossing`.
+  // Says whether a round is faster for an op that takes turns, and then sets its `crossing`.
   bool PrefersRound(ShardOp& op, const Way& way);
-  bool BeginsDeleteBurst(ShardOp& op);
   // Answers the op and returns true if it needs an abandoned group, or has watched a key there.
   bool FailsForRescue(OpPtr& op);
   void Unpark();

@@ -132,7 +132,7 @@ enum class Coverage : uint8_t { kAllGroups, kLiveGroups };
 enum class Crossing : uint8_t {
   kAsNeeded,
   kStrays,  // in a round at the highest group: it needs slots that it does not name
-  kBurst,   // in a round, only because that is faster (scripts/bursts.h, order/delete_bursts.h)
+  kBurst,   // in a round, only because that is faster (scripts/bursts.h)
   kDirect,  // in no round that it can do without: its keys are cut by group
   kInner,   // the same, and it serves a validated read instead of the client
 };
@@ -185,8 +185,8 @@ struct ShardOp : Ticket {
   // One of several for a command with many keys: each waits for the one before it, so that other
   // clients' commands come in between.
   bool step = false;
-  // It has been in a burst of deletes (order/delete_bursts.h).
-  bool joined_deletes = false;
+  // It came behind many unanswered ops of its client (LiveOps::ExtendDeadline).
+  bool in_long_pipeline = false;
   // A read that was sent in vain. It does not ride the log, and is not tried again.
   bool retried_read = false;
   bool resumes = false;   // it was last encoded with the resume bit

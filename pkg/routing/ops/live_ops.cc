@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "pkg/base/mutant.h"
 #include "pkg/routing/parts/split_call.h"
 #include "pkg/routing/router_errors.h"
 
@@ -11,6 +12,8 @@ namespace {
 constexpr auto kPublishInterval = std::chrono::milliseconds(250);
 // A wait below this fraction of the deadline is not worth a search in the list of deadlines.
 constexpr int kNegligibleWaitDivisor = 100;
+
+bool IsOutage(ReplyKind kind) { return kind == ReplyKind::kTimeout || kind == ReplyKind::kUnknown; }
 
 }  // namespace
 
@@ -27,6 +30,8 @@ void LiveOps::Add(ShardOp& op) {
   const Clock::Duration waited = std::exchange(waited_, {});
   const bool counts_wait = waited * kNegligibleWaitDivisor > parts_.options.deadline;
   op.submitted = now - waited;
+  // The client's handle and each of its ops have one reference.
+  op.in_long_pipeline = op.client && op.client->references > kLongPipelineOps;
   op.deadline = (counts_wait ? op.submitted : now) + parts_.options.deadline;
   counts_wait ? deadlines_.Insert(op) : deadlines_.Append(op);
   Load(op);
@@ -35,6 +40,7 @@ void LiveOps::Add(ShardOp& op) {
 void LiveOps::AddPart(ShardOp& part, ShardOp& whole) {
   part.submitted = whole.submitted;
   part.deadline = whole.deadline;
+  part.in_long_pipeline = whole.in_long_pipeline;
   deadlines_.InsertBefore(part, &whole);
   Load(part);
 }
@@ -45,13 +51,25 @@ void LiveOps::RenewDeadline(ShardOp& op) {
   deadlines_.Append(op);
 }
 
+bool LiveOps::ExtendDeadline(ShardOp& op) {
+  if (!op.in_long_pipeline || KDB_MUTANT(long_pipeline_times_out)) return false;
+  if (op.place != Place::kBehind && op.place != Place::kTurn) return false;
+  const Clock::Duration deadline = op.client->advanced_at + parts_.options.deadline;
+  if (deadline <= op.deadline) return false;
+  deadlines_.Remove(op);
+  op.deadline = deadline;
+  deadlines_.Insert(op);
+  return true;
+}
+
 void LiveOps::Answer(ShardOp& op, Reply reply) {
   if (std::exchange(op.answered, true)) return;
   Unload(op);
   if (op.is_probe()) return;
+  const Clock::Duration now = parts_.clock.Monotonic();
   if (op.sent != Clock::Duration::zero()) {
     queue_latency_.Observe(op.sent - op.submitted);
-    network_latency_.Observe(parts_.clock.Monotonic() - op.sent);
+    network_latency_.Observe(now - op.sent);
   }
   if (op.partly_executed() && reply.is_error() && reply.kind != ReplyKind::kUnknown) {
     reply = Reply::Error(ReplyKind::kUnknown, PartlyText(reply.error_text()));
@@ -65,6 +83,10 @@ void LiveOps::Answer(ShardOp& op, Reply reply) {
   if (op.answers_client() && op.client->gone) {
     if (op.call != nullptr) op.call->claim() = {};
     return;
+  }
+  // Replies to later ops do not count, or a busy client's ops would queue for a dead group.
+  if (op.order != nullptr && !IsOutage(reply.kind) && op.order->Before(op) == nullptr) {
+    op.client->advanced_at = now;
   }
   if (op.client && reply.kind == ReplyKind::kReply &&
       reply.bytes.size() > parts_.options.max_reply_bytes) {
@@ -109,7 +131,8 @@ void LiveOps::ArmDeadline() {
     if (due != armed_for_) return;  // a timer for an earlier deadline has replaced this one
     const Clock::Duration now = parts_.clock.Monotonic();
     while (!deadlines_.empty() && deadlines_.oldest()->deadline <= now) {
-      expire_(*deadlines_.oldest());
+      ShardOp& due_op = *deadlines_.oldest();
+      if (!ExtendDeadline(due_op)) expire_(due_op);
     }
     armed_for_ = Clock::Duration::max();
     ArmDeadline();

@@ -14,6 +14,9 @@
 
 namespace kdb::routing {
 
+// A pipeline is long from this many unanswered ops on.
+inline constexpr uint32_t kLongPipelineOps = 32;
+
 // Not thread-safe.
 class LiveOps {
  public:
@@ -39,6 +42,10 @@ class LiveOps {
   // A part times out right before `whole` would, which has no answer yet.
   void AddPart(ShardOp& part, ShardOp& whole);
   void RenewDeadline(ShardOp& op);
+  // A long pipeline may take a commit for each op, and so outlast any deadline. So while its op
+  // waits for an earlier one, the deadline counts from the last reply to the client's oldest op.
+  // Returns whether the deadline has moved.
+  bool ExtendDeadline(ShardOp& op);
 
   // Only an op's first answer counts. The client's callback may submit commands.
   void Answer(ShardOp& op, Reply reply);

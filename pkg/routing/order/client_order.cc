@@ -103,12 +103,14 @@ bool ClientOrder::WouldAdmit(const Ticket& ticket, const Way& way) const {
   return woken_.Before(ticket.number) == nullptr && Judge(ticket, way).awaited == nullptr;
 }
 
-bool ClientOrder::AwaitsOpUnderWay(const Ticket& ticket) const {
-  return std::ranges::any_of(sets_, [&ticket](const PlaceSet& set) {
-    if (set.place == Place::kDeferred) return set.tickets.Before(ticket) != nullptr;
-    return set.place != Place::kBehind && set.place != Place::kRound &&
-           set.place != Place::kExpired && set.tickets.Met(ticket) != nullptr;
-  });
+Ticket* ClientOrder::Before(const Ticket& ticket) const {
+  Ticket* latest = nullptr;
+  for (const PlaceSet& set : sets_) {
+    Ticket* earlier = set.place == Place::kExpired ? nullptr : set.tickets.Before(ticket);
+    if (earlier == nullptr) continue;
+    if (latest == nullptr || earlier->number > latest->number) latest = earlier;
+  }
+  return latest;
 }
 
 bool ClientOrder::Admit(Ticket& ticket, const Way& way) {

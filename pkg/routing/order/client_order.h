@@ -40,8 +40,8 @@ class ClientOrder {
   // kTurn. TakeWoken returns it when that op has moved.
   bool Admit(Ticket& ticket, const Way& way);
   bool WouldAdmit(const Ticket& ticket, const Way& way) const;
-  // Whether the op would have to wait for an op outside kBehind before it goes to a round.
-  bool AwaitsOpUnderWay(const Ticket& ticket) const;
+  // Returns the latest op before this one that has neither ended nor timed out, or null.
+  Ticket* Before(const Ticket& ticket) const;
   // Puts the op into a place without asking. In kBehind and kTurn it counts as woken.
   void Move(Ticket& ticket, Place place, uint64_t gid = 0);
   // The op holds up no other any more. Its place becomes kNew.

@@ -1,25 +1,28 @@
-// A delete waits for its client's earlier writes, and many deletes share a round.
+// A delete waits for its client's earlier writes, so deletes at several groups take turns.
 #include <gmock/gmock.h>
 
 #include <deque>
-#include <functional>
 
-#include "pkg/routing/order/delete_bursts.h"
 #include "pkg/routing/router_fixture_test.h"
 
 namespace kdb::routing {
 namespace {
 
+using ::testing::AllOf;
+using ::testing::ContainsRegex;
+using ::testing::Each;
 using ::testing::ElementsAre;
+using ::testing::EndsWith;
 using ::testing::IsEmpty;
 using ::testing::SizeIs;
+using ::testing::StartsWith;
 
 // It stands in for pkg/rounds, and keeps the ops that it gets.
 class RouterDeletes : public RouterFixture, private CrossGroup {
  protected:
   using Lines = std::vector<std::string>;
 
-  void Start(RouterOptions options = {}, uint32_t level_of_group_2 = kKeyLockLevel) {
+  void Start(RouterOptions options = {}) {
     router_.reset();
     options.script_texts = &texts_;
     Make(options, links_);
@@ -30,7 +33,7 @@ class RouterDeletes : public RouterFixture, private CrossGroup {
     Send("set " + Key(1) + " v", second);
     Settle();
     link(1).Opened(1, kKeyLockLevel);
-    link(2).Opened(2, level_of_group_2);
+    link(2).Opened(2, kKeyLockLevel);
     Settle();
     Execute(1);
     Execute(2);
@@ -45,11 +48,11 @@ class RouterDeletes : public RouterFixture, private CrossGroup {
   void SendDeletes(uint32_t first, uint32_t end) {
     for (uint32_t n = first; n < end; ++n) Send("del " + Key(n));
   }
-  void SendMulti(const Lines& lines, uint8_t database = 0) {
+  void SendMulti(const Lines& lines) {
     std::vector<QueuedCommand> commands;
     for (const std::string& line : lines) {
       const Lines words = absl::StrSplit(line, ' ');
-      commands.push_back({redis::FindCommand(words[0]), {}, database});
+      commands.push_back({redis::FindCommand(words[0]), {}});
       for (const std::string& word : words) commands.back().args.Add(word);
     }
     router_->SubmitTransaction(std::move(commands), {}, resp::Version::kResp2, client_,
@@ -158,10 +161,11 @@ TEST_F(RouterDeletes, TheSettingEndsTheWait) {
   EXPECT_THAT(InRound(), IsEmpty());
 }
 
-TEST_F(RouterDeletes, AFewDeletesTakeTurns) {
+// In a round, a delete would lock its key for other groups, and inherit its home's full disk.
+TEST_F(RouterDeletes, ManyDeletesTakeTurnsAndShareNoRound) {
   Start();
-  SendDeletes(0, kChangesOfDeleteBurst);
-  for (uint32_t n = 0; n < kChangesOfDeleteBurst; ++n) {
+  SendDeletes(0, 100);
+  for (uint32_t n = 0; n < 100; ++n) {
     EXPECT_THAT(InLog(1 + n % 2), ElementsAre("del " + Key(n)));
     EXPECT_THAT(InLog(2 - n % 2), IsEmpty());
     Execute(1 + n % 2);
@@ -169,98 +173,57 @@ TEST_F(RouterDeletes, AFewDeletesTakeTurns) {
   EXPECT_THAT(InRound(), IsEmpty());
 }
 
-TEST_F(RouterDeletes, OneMoreChangeOfGroupMakesABurst) {
-  Start();
-  SendDeletes(0, kChangesOfDeleteBurst + 1);
-  EXPECT_THAT(InRound(), SizeIs(kChangesOfDeleteBurst + 1));
-  EXPECT_THAT(InLog(1), IsEmpty());
-}
-
-TEST_F(RouterDeletes, ALongPipelineDoesNotWaitForItsFirstBurst) {
-  Start();
-  const std::string lines[] = {"del " + Key(0), "del " + Key(1)};
-  for (int n = 0; n < 1000; ++n) Send(lines[n % 2]);
-  EXPECT_THAT(InRound(), SizeIs(1000));
-}
-
-TEST_F(RouterDeletes, OnlyCommandsThatMustWaitJoinABurst) {
-  Start();
-  for (uint32_t n = 0; n < 5; ++n) {
-    Send("incr " + Key(100));
-    Send("del " + Key(n + 1));
-    Send("hset " + Key(n + 1) + " f v");
-  }
-  EXPECT_THAT(InLog(1), SizeIs(5));
-  EXPECT_THAT(InRound(), IsEmpty());
-  Execute(1);
-  EXPECT_THAT(InRound(), ElementsAre("del", "hset", "del", "hset", "del", "hset", "del", "hset",
-                                     "del", "hset"));
-}
-
-TEST_F(RouterDeletes, ABurstEndsBeforeADeleteThatWaitsForAWriteOutside) {
-  Start();
-  SendDeletes(0, 5);
-  Send("incr " + Key(100));
-  SendDeletes(5, 7);
-  EXPECT_THAT(InRound(), SizeIs(5));
-  Execute(1);
-  EXPECT_THAT(InRound(), SizeIs(5));
-}
-
-TEST_F(RouterDeletes, CommandsWithSeveralNamedKeysJoin) {
+TEST_F(RouterDeletes, OnlyACommandThatSpansGroupsGoesToARound) {
   Start();
   Send("del " + Key(0) + " " + Key(2));
   SendMulti({"incr " + Key(1), "srem " + Key(3) + " m"});
+  Send("eval redis.call('del',KEYS[1]) 1 " + Key(6));
+  Send("hdel " + Key(7) + " f");
   Send("unlink " + Key(4) + " " + Key(5));
-  Send("eval redis.call('del',KEYS[1]) 1 " + Key(7));
   Send("del " + Key(8));
-  EXPECT_THAT(InRound(), ElementsAre("del", "multi", "unlink", "eval", "del"));
-}
-
-TEST_F(RouterDeletes, NoBurstWouldLockASlot) {
-  const std::function<void()> needs_slots[] = {
-      [this] { Send("eval redis.call('del',ARGV[1]) 1 " + Key(9)); },
-      [this] { Send("eval redis.call('del',KEYS[1]) 0"); },
-      [this] { SendMulti({"del k"}, /*database=*/9); },
-      [this] {
-        SendMulti({"del " + Key(9), "move " + Key(9) + " 9"});
-      }};
-  for (const auto& send : needs_slots) {
-    Start();
-    SendDeletes(0, 5);
-    send();
-    EXPECT_THAT(InRound(), SizeIs(5));
-    taken_.clear();
+  for (const uint64_t gid : {1, 2, 1, 2}) {
+    EXPECT_THAT(InLog(gid), SizeIs(1));
+    Execute(gid);
   }
+  EXPECT_THAT(InRound(), ElementsAre("unlink"));
 }
 
-TEST_F(RouterDeletes, DeletesTakeTurnsWhileAGroupCannotLockKeys) {
-  Start({}, kKeyLockLevel - 1);
-  SendDeletes(0, 20);
-  EXPECT_THAT(InRound(), IsEmpty());
-  EXPECT_THAT(InLog(1), SizeIs(1));
-}
-
-TEST_F(RouterDeletes, StrictOrderMakesNoBurst) {
-  Start({.strict_order = true});
-  SendDeletes(0, 20);
-  EXPECT_THAT(InRound(), IsEmpty());
-}
-
-TEST_F(RouterDeletes, ADeleteOfAFailedBurstGoesAloneAndStaysAtomic) {
-  Start();
-  Send("del " + Key(0));
-  Send("del " + Key(1) + " " + Key(3));
-  SendDeletes(4, 7);
-  ASSERT_THAT(InRound(), SizeIs(5));
-  router_->SetCatalog(TableOf(2, {{1, 0, 511}, {2, 512, 512}, {1, 513, 513, 2}, {2, 514, 1023}}));
-  for (ShardOp* op : std::exchange(taken_, {})) {
-    router_->FailRound(*op, {"-ERR too large\r\n", ReplyKind::kTooLarge});
+TEST_F(RouterDeletes, ALongPipelineOutlastsTheDeadlineWhileItAdvances) {
+  Start({.deadline = 1000 * kMs});
+  SendDeletes(0, 300);
+  for (uint32_t n = 0; n < 300; ++n) {
+    RunFor(20 * kMs);
+    Execute(1 + n % 2);
   }
-  EXPECT_THAT(InLog(1), ElementsAre("del " + Key(0)));
+  EXPECT_THAT(TakeReplies(), AllOf(SizeIs(300), Each(EndsWith(": :1"))));
+}
+
+TEST_F(RouterDeletes, ALongPipelineTimesOutOneDeadlineAfterItsLastAdvance) {
+  Start({.deadline = 1000 * kMs});
+  SendDeletes(0, 300);
+  for (uint32_t n = 0; n <= 100; ++n) {
+    RunFor(20 * kMs);
+    Execute(1 + n % 2);
+  }
+  ASSERT_THAT(TakeReplies(), SizeIs(101));
+  for (int later = 0; later < 9; ++later) {
+    RunFor(100 * kMs);
+    Send("set " + Key(400) + " 1");
+    Settle();
+    Execute(1);
+  }
+  ASSERT_THAT(TakeReplies(), AllOf(SizeIs(9), Each(StartsWith("set"))));
+  RunFor(100 * kMs);
+  EXPECT_THAT(TakeReplies(), AllOf(SizeIs(199), Each(ContainsRegex(": -(TIMEOUT|UNKNOWN) "))));
+}
+
+TEST_F(RouterDeletes, AShortPipelineKeepsItsDeadline) {
+  Start({.deadline = 1000 * kMs});
+  SendDeletes(0, kLongPipelineOps - 1);
+  RunFor(900 * kMs);
   Execute(1);
-  EXPECT_THAT(InRound(), ElementsAre("del"));
-  EXPECT_THAT(InLog(2), IsEmpty());
+  RunFor(110 * kMs);
+  EXPECT_THAT(TakeReplies(), SizeIs(kLongPipelineOps - 1));
 }
 
 }  // namespace

@@ -10,17 +10,14 @@
 #include "pkg/routing/line/lines.h"
 
 namespace kdb::sim {
-namespace {
 
-std::string CrowdKeyAt(const routing::Router& router, uint64_t gid) {
+std::string KeyAtGroup(const routing::Router& router, uint64_t gid, std::string_view stem) {
   for (uint32_t i = 0;; ++i) {
     KDB_CHECK(i < shard::kSlots, "the proxy knows no slot of group {}", gid);
-    std::string key = fmt::format("crowd{}", i);
+    std::string key = fmt::format("{}{}", stem, i);
     if (router.OwnerOf(shard::SlotOf(key)) == gid) return key;
   }
 }
-
-}  // namespace
 
 // Makes the calls of proxy::Connection, which also stays in line after its client has hung up.
 class Crowd::Attempt final : public routing::LineClient {
@@ -70,7 +67,7 @@ Crowd::Crowd(World& world, SimProxy& proxy, const Habits& habits)
     : world_(world),
       proxy_(proxy),
       habits_(habits),
-      key_(CrowdKeyAt(proxy.router(), habits.gid)),
+      key_(KeyAtGroup(proxy.router(), habits.gid, "crowd")),
       random_(world.loop.random().Next()) {
   proxy_.executor().Post([this] { Arrive(); });
 }

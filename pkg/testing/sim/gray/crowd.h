@@ -6,11 +6,15 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "pkg/testing/sim/sim_proxy.h"
 
 namespace kdb::sim {
+
+// Returns a key that begins with `stem`. The router knows the group's slots.
+std::string KeyAtGroup(const routing::Router& router, uint64_t gid, std::string_view stem);
 
 // An attempt that runs after its retry is a problem of the world. Not thread-safe.
 class Crowd {

@@ -50,13 +50,22 @@ void Overloads::Flood(Crowd& regulars) {
 
 void Overloads::LoseMajority() {
   Crowd& neighbors = AddCrowd({.gid = 2, .rate = 10});
+  Pipeliner& bystander = AddPipeliner({2});
   // The proxy may still have to find that group's leader.
   world_.loop.RunFor(kTallyTime);
   neighbors.TakeTally();
+  // These two wait for the dead group, but must not make the bystander wait for their keys.
+  AddPipeliner({1, 2});
+  AddPipeliner({2, 1});
+  world_.loop.RunFor(kTallyTime);
+  bystander.TakeTally();
   for (size_t i = 0; 2 * i < servers_.size(); ++i) servers_[i]->Dismantle();
   world_.loop.RunFor(kOverloadTime);
   world_.Require(AllWereServed(neighbors.TakeTally()), "a dead group delays another group's users");
+  world_.Require(AllWereServed(bystander.TakeTally()),
+                 "a dead group delays pipelines and transactions of another group");
   neighbors.Stop();
+  for (Pipeliner& pipeliner : pipeliners_) pipeliner.Stop();
   for (const auto& server : servers_) server->Return();
 }
 
@@ -74,6 +83,10 @@ void Overloads::CheckRecovers(Crowd& regulars) {
 
 Crowd& Overloads::AddCrowd(const Crowd::Habits& habits) {
   return crowds_.emplace_back(world_, *cluster_.proxies().front(), habits);
+}
+
+Pipeliner& Overloads::AddPipeliner(const std::vector<uint64_t>& gids) {
+  return pipeliners_.emplace_back(world_, *cluster_.proxies().front(), gids);
 }
 
 }  // namespace kdb::sim

@@ -5,6 +5,7 @@
 
 #include "pkg/testing/sim/cluster.h"
 #include "pkg/testing/sim/gray/crowd.h"
+#include "pkg/testing/sim/gray/pipeliner.h"
 
 namespace kdb::sim {
 
@@ -24,12 +25,14 @@ class Overloads {
   void LoseMajority();
   void CheckRecovers(Crowd& regulars);
   Crowd& AddCrowd(const Crowd::Habits& habits);
+  Pipeliner& AddPipeliner(const std::vector<uint64_t>& gids);
 
   World& world_;
   Cluster& cluster_;
   const GrayOptions& options_ = world_.scenario.lasting;
   const std::vector<std::unique_ptr<SimServer>>& servers_ = cluster_.shard().servers();
   std::deque<Crowd> crowds_;
+  std::deque<Pipeliner> pipeliners_;
 };
 
 }  // namespace kdb::sim
