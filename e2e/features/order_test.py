@@ -129,6 +129,23 @@ def many_keys(_, one, other):
         expect("DEL", one.run("DEL", *keys), b":%d" % count)
 
 
+def many_keys_at_once(_, one, other):
+    """They are too many for a cross-shard transaction, but each group writes its share at once."""
+    keys = [f"{{{key}}}{n}" for key in (A, B) for n in range(1500)]
+
+    def write():
+        for n in range(10):
+            for args in (mset(keys, n), ["DEL", *keys], mset(keys, n), ["UNLINK", *keys]):
+                expect(args[0], one.run(*args), OK if args[0] == "MSET" else b":%d" % len(keys))
+
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        writer = pool.submit(write)
+        while not writer.done():
+            first, last = other.run("MGET", keys[0], keys[1499])
+            expect("the last key of a group", last, first)
+        writer.result()
+
+
 def large_values(_, one, other):
     """Together they are more than a round can borrow."""
     keys, value = [f"large:{n}" for n in range(1000)], b"v" * (60 << 10)
@@ -301,8 +318,8 @@ def order(test):
             with cluster.client(proxy) as client:
                 await_rounds(client)
         with_stops = (default_order, ordered_deletes, held_messages, strict_order, cut_commands) if test.args.groups > 1 else ()
-        scenes = (calm_reads, pushes, changing_keys, competing_writes, *with_stops, bulk_deletes, patterns, values_one_by_one, many_keys, large_values,
-                  large_copy, long_pipeline, vanishing_clients)
+        scenes = (calm_reads, pushes, changing_keys, competing_writes, *with_stops, bulk_deletes, patterns, values_one_by_one, many_keys, many_keys_at_once,
+                  large_values, large_copy, long_pipeline, vanishing_clients)
         play_all(test, [lambda scene=scene: play(scene) for scene in scenes if test.args.scene in (None, scene.__name__)])
 
 

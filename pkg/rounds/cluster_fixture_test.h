@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -45,6 +46,10 @@ class TestGroup {
     EXPECT_TRUE(state_->Commit().ok());
     return std::string(results.at(0).view());
   }
+  std::string Write(const std::string& batch) {
+    if (!stamp) return Apply(kv::EntryKind::kBatch, batch);
+    return Apply(kv::EntryKind::kStampedBatch, kv::EncodeBatchStamp(*stamp) + batch);
+  }
   std::string Read(uint64_t id, std::string_view batch) {
     auto now = [this] { return NowMs(); };
     return state_->Read(batch, id, now, {}).value().reply;
@@ -54,6 +59,7 @@ class TestGroup {
 
   uint64_t entries = 0;
   int64_t ahead_ms = 0;
+  std::optional<kv::BatchStamp> stamp;
   bool down = false;  // it ignores all requests
   // Sees each write batch after it is executed. False: the reply is lost.
   std::function<bool(std::string_view batch)> answers = [](std::string_view) { return true; };
@@ -82,7 +88,7 @@ class TestLink final : public routing::ShardLink {
   void CloseSession(uint64_t /*session*/) override {}
   void SendWrite(std::string batch) override {
     Hop([this, batch = std::move(batch)] {
-      const std::string reply = group_.Apply(kv::EntryKind::kBatch, batch);
+      const std::string reply = group_.Write(batch);
       if (group_.answers(batch)) handler_.OnWriteReply(reply);
     });
   }

@@ -33,6 +33,18 @@ class MultiKeyTest : public RoundsTest {
     return last == nullptr ? "" : Await(*last);
   }
 
+  // The command has `count` keys in the slot of each of `tags`. MSET sets them to 1.
+  static Words Wide(const std::string& name, const Words& tags, int count) {
+    Words words{name};
+    for (const std::string& tag : tags) {
+      for (int i = 0; i < count; ++i) {
+        words.push_back("{" + tag + "}" + std::to_string(i));
+        if (name == "MSET") words.emplace_back("1");
+      }
+    }
+    return words;
+  }
+
   double rounds_ = 1;
   uint64_t entries_ = 0;
 };
@@ -93,6 +105,40 @@ TEST_F(MultiKeyTest, OverAThousandKeysAreCut) {
   words.emplace_back("one more");
   EXPECT_EQ(Call(words), ":0");
   EXPECT_EQ(NewRounds(), 0);
+}
+
+TEST_F(MultiKeyTest, AWideWriteIsOneEntryInEachGroup) {
+  for (const std::string name : {"DEL", "UNLINK"}) {
+    NewEntries();
+    EXPECT_EQ(Call(Wide("MSET", {a_, b_}, 3000)), "+OK");
+    EXPECT_EQ(NewEntries(), 2);
+    EXPECT_EQ(Call(Wide(name, {a_}, 3000)), ":3000");
+    EXPECT_EQ(NewEntries(), 1);
+  }
+}
+
+TEST_F(MultiKeyTest, AWriteBeyondOpMemoryTakesStepsBeforeLaterCommands) {
+  group(1).stamp = kv::BatchStamp{.max_op_bytes = 256 << 10};
+  routing::ClientHandle client;
+  NewEntries();
+  const std::string& set = Send(Wide("MSET", {a_, b_}, 2000), client);
+  EXPECT_EQ(Await(Send({"INCR", "{" + a_ + "}1999"}, client)), ":2");
+  EXPECT_EQ(set, "+OK");
+  const std::string& deleted = Send(Wide("DEL", {a_, b_}, 2000), client);
+  EXPECT_EQ(Await(Send({"INCR", "{" + a_ + "}1999"}, client)), ":1");
+  EXPECT_EQ(deleted, ":4000");
+  // Each command has a refusal and four steps in group 1, and one entry in group 2.
+  EXPECT_EQ(NewEntries(), 2 * (1 + 4 + 1));
+}
+
+TEST_F(MultiKeyTest, AWideWriteStaysOutOfABurstOfScripts) {
+  group(1).stamp = group(2).stamp = kv::BatchStamp{.max_op_bytes = 256 << 10};
+  routing::ClientHandle client;
+  for (size_t i = 0; i < 2 * routing::kChangesOfBurst; ++i) {
+    Send({"EVAL", "return redis.call('incr', KEYS[1] .. '')", "1", i % 2 ? a_ : b_}, client);
+  }
+  EXPECT_EQ(Await(Send(Wide("MSET", {a_}, 2000), client)), "+OK");
+  EXPECT_EQ(NewRounds(), 1);
 }
 
 TEST_F(MultiKeyTest, PairsOfDataAndPushTakeTwoWaves) {

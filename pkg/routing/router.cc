@@ -40,8 +40,8 @@ Way WayOf(const ShardOp& op, uint64_t gid, const GroupSession& session) {
   if (!op.writes()) {
     return {Place::kReading, gid, session.forming_read_batch(op), /*may_ride=*/MayRide(op)};
   }
-  const bool comes_back = op.setback == Setback::kKeyIsCopied || !op.cursor.empty();
-  return {.place = comes_back ? Place::kAlone : Place::kLogged, .gid = gid, .is_step = op.step};
+  const bool may_return = op.setback == Setback::kKeyIsCopied || !op.cursor.empty() || IsWide(op);
+  return {.place = may_return ? Place::kAlone : Place::kLogged, .gid = gid, .is_step = op.step};
 }
 
 // An op that a group has seen may have left a claim or a blocked slot there, which only the log
@@ -98,7 +98,10 @@ void Router::Route(OpPtr op) {
     if (!end.empty()) return live_.Finish(std::move(op), std::move(end));
   }
   if (routes_.any_abandoned() && FailsForRescue(op)) return;
-  if (IsWide(*op)) return Cut(std::move(op));
+  if (op->step && IsWide(*op)) return Cut(std::move(op));
+  if (KDB_MUTANT(deletes_share_round) && op->deletes && op->crossing == Crossing::kAsNeeded) {
+    op->crossing = Crossing::kBurst;
+  }
   if (op->crossing == Crossing::kStrays || op->crossing == Crossing::kBurst) {
     return Borrow(std::move(op));
   }

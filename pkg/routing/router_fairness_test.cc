@@ -74,17 +74,22 @@ TEST_F(RouterFairness, AWriteOfAThousandKeysIsOneOpWithAllTheirSlots) {
   EXPECT_THAT(batch.ops[0].slots, ::testing::ElementsAreArray(slots));
 }
 
-TEST_F(RouterFairness, AWriteOfManyKeysGoesInSteps) {
+TEST_F(RouterFairness, AWriteOfManyKeysGoesInStepsOnlyAfterItsGroupRefusesIt) {
   ScriptedLink& link = Ready();
   std::string wide = "del";
   for (int i = 0; i < 1250; ++i) wide += " k" + std::to_string(i);
   Send(wide);
   Send("set behind 1");
+  Settle();
+  ASSERT_THAT(Commands(link.writes.at(0)), ElementsAre("del k0"));
+  EXPECT_EQ(wire::DecodeBatch(link.writes[0])->ops[0].commands[0].size(), 1251u);
+  link.Executed(0, {OverOpMemory()});
+  link.writes.clear();
   Send("set a 1", others_[0]);
   Settle();
   ASSERT_EQ(link.writes.size(), 1u);
-  EXPECT_THAT(Commands(link.writes[0]), ElementsAre("del k0", "set a"));
-  link.Executed(0, {TextResult(":500\r\n"), TextResult("+OK\r\n")});
+  EXPECT_THAT(Commands(link.writes[0]), ElementsAre("set a", "del k0"));
+  link.Executed(0, {TextResult("+OK\r\n"), TextResult(":500\r\n")});
   Send("set b 1", others_[0]);
   Settle();
   ASSERT_EQ(link.writes.size(), 2u);

@@ -315,6 +315,9 @@ TEST_F(RouterMoves, StepsOfAWideMsetKeepTheirOrderWhenTheyAreCutAnew) {
   }
   Send(mset);
   Settle();
+  one.Executed(0, {OverOpMemory()});
+  one.writes.clear();
+  Settle();
   one.Executed(0, {frozen_});
   Settle();
   ASSERT_EQ(one.writes.size(), 1u) << "the second step overtook the first";

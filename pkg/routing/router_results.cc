@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "pkg/routing/ops/timeouts.h"
+#include "pkg/routing/parts/cut.h"
 #include "pkg/routing/router.h"
 #include "pkg/routing/scripts/op_scripts.h"
 #include "pkg/wire/limits.h"
@@ -24,6 +25,11 @@ Reply ReplyOf(const ShardOp& op, const wire::Result& result) {
   if (!op.versions.empty()) return ValidatedReads::Unwrap(result.reply);
   const bool full = result.code == wire::ResultCode::kFailed && result.reply.starts_with("-OOM ");
   return {std::string(result.reply), full ? ReplyKind::kDiskFull : ReplyKind::kReply};
+}
+
+// Nor has it a result for a lack of memory. Replicas compare this text, so it never changes.
+bool ExceedsOpMemory(const wire::Result& failed) {
+  return failed.reply.find("(op-memory)") != std::string_view::npos;
 }
 
 ReplyDone BehindFence(Router::Fence& fence, uint64_t gid, ShardOp& op) {
@@ -51,6 +57,10 @@ void Router::OnResult(OpPtr op, const wire::Result& result) {
   switch (result.code) {
     case wire::ResultCode::kFailed:
       if (op->rides()) return ReadAgain(std::move(op));
+      if (IsWide(*op) && ExceedsOpMemory(result)) {
+        op->step = true;
+        return places_.Keep(std::move(op), Place::kBehind);
+      }
       [[fallthrough]];
     case wire::ResultCode::kPublished:
     case wire::ResultCode::kReply:

@@ -131,6 +131,12 @@ inline wire::Result TextResult(std::string_view reply) {
   result.reply = reply;
   return result;
 }
+// A group answers this to a write with too many keys.
+inline wire::Result OverOpMemory() {
+  wire::Result result = TextResult("-ERR nothing was executed: ... than 1 MiB (op-memory)\r\n");
+  result.code = wire::ResultCode::kFailed;
+  return result;
+}
 inline wire::Result CodeResult(wire::ResultCode code, uint64_t gid = 0, uint64_t epoch = 0) {
   wire::Result result;
   result.code = code;

@@ -182,8 +182,8 @@ struct ShardOp : Ticket {
   Awaited timeout_reason = Awaited::kAnswer;
   // Its client has the answer, or is gone. A batch or a round that has the op keeps it to its end.
   bool answered = false;
-  // One of several for a command with many keys: each waits for the one before it, so that other
-  // clients' commands come in between.
+  // Its command has more keys than the group can write at once, so it is cut into steps. Each step
+  // waits for the one before it, so that other clients' commands come in between.
   bool step = false;
   // It came behind many unanswered ops of its client (LiveOps::ExtendDeadline).
   bool in_long_pipeline = false;

@@ -34,6 +34,7 @@ struct RunSetup {
     router.try_pauses = {.first = 1, .longest = 2};  // a run has few calls of a script
     if (random.OneIn(3)) sizes.wide_entry = 600;
     if (random.OneIn(20)) sizes.shared_family = 1000;
+    if (trouble.groups == 1 && seed % 5 == 0) sizes.shared_family = 1200;  // too many for a round
     if (random.OneIn(2)) reply_room = 40 << 10;
     if (random.OneIn(2)) links.stalls = 30;
     if (random.OneIn(2)) links.full_read = 2 + random.Uniform(10);

@@ -147,6 +147,9 @@ TEST_F(RouterDeletes, ThePartsOfAWideDeleteWaitForEarlierWritesButNotForEachOthe
   Send(line);
   EXPECT_THAT(InLog(2), IsEmpty());
   Execute(1);
+  ASSERT_THAT(InLog(2), SizeIs(1));
+  link(2).Executed(0, {OverOpMemory()});
+  link(2).writes.clear();
   for (int step = 0; step < 3; ++step) {
     EXPECT_THAT(InLog(2), SizeIs(1)) << step;
     Execute(2);

@@ -36,7 +36,7 @@ enum class Place : uint8_t {
   // The other places are in the group's log.
   kRiding,   // a read behind its client's writes
   kLogged,   // a write
-  kAlone,    // a write that will probably come back, so later ops do not follow it
+  kAlone,    // a write that may well come back, so later ops do not follow it
   kExpired,  // a write that has timed out, and holds up nothing at other groups
 };
 

@@ -12,7 +12,7 @@ namespace kdb::routing {
 namespace {
 
 constexpr size_t kMostKeysAtOnce = 1000;
-constexpr size_t kKeysOfStep = 500;           // of a write with more
+constexpr size_t kKeysOfStep = 500;           // fit into any op-memory
 constexpr size_t kMostAtomicBytes = 4 << 20;  // of the arguments
 
 size_t KeysOf(const ShardOp& op) { return SplitArgs(*op.command, op.args).keys(); }
@@ -58,11 +58,11 @@ std::vector<OpPtr> CutKeys(const ShardOp& op, const SlotRoutes& routes,
   std::vector<OpPtr> parts;
   parts.reserve(by_group.size());
   for (const auto& [gid, all] : by_group) {
-    const size_t most = op.writes() && all.size() > kMostKeysAtOnce ? kKeysOfStep : all.size();
+    const size_t most = op.step ? kKeysOfStep : all.size();
     for (size_t at = 0; at < all.size(); at += most) {
       const auto keys = std::span(all).subspan(at, std::min(most, all.size() - at));
       parts.push_back(PartWithKeys(op, keys, outer));
-      parts.back()->step = op.step || keys.size() < all.size();
+      parts.back()->step = op.step;
       parts.back()->number += at / most;
       parts.back()->nth_step += static_cast<uint32_t>(at / most);
     }

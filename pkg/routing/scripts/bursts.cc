@@ -2,6 +2,8 @@
 
 #include <vector>
 
+#include "pkg/routing/parts/cut.h"
+
 namespace kdb::routing {
 namespace {
 
@@ -10,7 +12,7 @@ constexpr size_t kMaxBurstOps = 512;
 // A round has no steps, puts replies into the log, and would lend another database as a whole.
 bool FitsARound(const ShardOp& op) {
   if (op.crossing != Crossing::kAsNeeded || op.reach == Reach::kOneGroup) return false;
-  if (op.database != 0 || op.command->is(redis::kProxiesOnly)) return false;
+  if (op.database != 0 || op.command->is(redis::kProxiesOnly) || IsWide(op)) return false;
   if (op.transaction != nullptr || redis::IsEval(*op.command)) return true;
   return op.slots.size() == 1 && op.command->has_keys() && !redis::RunsInSteps(*op.command) &&
          (op.writes() || (op.command->flags & redis::kFast) != 0);

@@ -10,8 +10,9 @@
 namespace kdb::sim {
 namespace {
 
-// The router cuts a write of more than 1000 keys into steps.
-constexpr size_t kWideRounds = 1000 / kWideKeys + 1;
+// With the smallest op-memory of these runs, a group refuses a write of over 1,310 keys, and the
+// router cuts that write into steps. The larger share of two groups has more.
+constexpr size_t kWideRounds = 2 * 1310 / kWideKeys + 1;
 constexpr char kCountScript[] = "return redis.call('incr', KEYS[1])";
 constexpr char kUndeclaredScript[] =
     "local n = redis.call('incr', KEYS[1]) redis.pcall('get', ARGV[1]) return n";
