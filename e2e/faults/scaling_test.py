@@ -116,9 +116,10 @@ def bad_input(cluster):
 def dry_run(cluster):
     def counted():
         plan = accepted(cluster, "rebalance", "--dry-run", "--groups", "3,", "1", "2,1")
-        return plan if any(c["command"] == "msetnx" and c["atomic"] for c in plan["cross_slot"]["counts"]) else None
+        counts = {count["command"]: count for count in plan["cross_slot"]["counts"]}
+        return plan if counts.get("msetnx", {}).get("atomic") and counts.get("pipeline: write, write", {}).get("may_reorder") else None
 
-    plan = wait_for("MSETNX in the dry run", counted, 15, step=0.5)
+    plan = wait_for("MSETNX and the pipelined SETs in the dry run", counted, 15, step=0.5)
     expect("the plan", [(m["from"], m["to"], m["count"]) for m in plan["moves"]], [(1, 2, 341), (1, 3, 341)])
     expect("moves after a dry run", moves(cluster), [])
 

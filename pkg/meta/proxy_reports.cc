@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "pkg/base/status.h"
+#include "pkg/shard/pipeline_rows.h"
 #include "pkg/shard/slot.h"
 
 namespace kdb::meta {
@@ -94,6 +95,7 @@ void JudgeShare(metapb::ListCrossSlotReply& reply) {
   for (const metapb::CrossSlotCount& count : reply.counts()) {
     // The groups count undeclared keys since their own start, not since that of the proxies.
     if (count.command() == ProxyReports::kUndeclared) continue;
+    if (shard::IsPipelineRow(count.command())) continue;  // they get no slower
     if (!count.needs_one_group()) atomic += static_cast<double>(count.count());
   }
   const double percent = 100 * atomic / static_cast<double>(reply.commands());

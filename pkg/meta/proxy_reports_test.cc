@@ -112,6 +112,17 @@ TEST_F(ProxyReportsTest, CommandsThatCanBeCutCountAsSlower) {
   EXPECT_TRUE(reports_.List(1, {}).many_atomic());
 }
 
+TEST_F(ProxyReportsTest, PipelinesAreListedButDoNotCountAsSlower) {
+  metapb::ReportProxyRequest report = From("a", 1, 900);
+  report.mutable_counts(0)->set_command("pipeline: write, write");
+  report.mutable_counts(0)->set_atomic(false);
+  report.set_commands(1000);
+  ASSERT_TRUE(reports_.Record(report).ok());
+  const metapb::ListCrossSlotReply reply = reports_.List(1, {});
+  EXPECT_EQ(reply.counts_size(), 1);
+  EXPECT_EQ(reply.atomic_percent(), 0u);
+}
+
 TEST_F(ProxyReportsTest, ListsTheMostFrequentPatternsOfAllProxies) {
   for (const std::string proxy : {"a", "b"}) {
     metapb::ReportProxyRequest report = From(proxy, 1, 1);

@@ -11,6 +11,14 @@ namespace {
 // A proxy that asks its groups every second counts as reaching them within this silence.
 constexpr std::chrono::seconds kReachedWithin{3};
 
+void ReportRow(const routing::CrossSlotTally::Row& row, metapb::CrossSlotCount& count) {
+  count.set_command(row.command);
+  count.set_needs_one_group(row.needs_one_group);
+  count.set_atomic(row.atomic);
+  count.set_count(row.count);
+  for (const std::string& example : row.examples) count.add_examples(example);
+}
+
 }  // namespace
 
 void CrossSlotTotals::Add(const routing::CrossSlotTally& more) {
@@ -46,14 +54,8 @@ void CrossSlotReporter::Turn(Clock::Duration now, const CatalogsInForce& catalog
   request.set_catalog_version(catalogs.version);
   request.set_period_ms(
       static_cast<uint64_t>(std::chrono::duration_cast<std::chrono::milliseconds>(uptime).count()));
-  for (const routing::CrossSlotTally::Row& row : tally.rows()) {
-    metapb::CrossSlotCount& count = *request.add_counts();
-    count.set_command(row.command);
-    count.set_needs_one_group(row.needs_one_group);
-    count.set_atomic(row.atomic);
-    count.set_count(row.count);
-    for (const std::string& example : row.examples) count.add_examples(example);
-  }
+  for (const auto& row : tally.rows()) ReportRow(row, *request.add_counts());
+  for (const auto& row : tally.PipelineRows()) ReportRow(row, *request.add_counts());
   request.set_runs_rounds(true);
   request.set_known_apply_level(shard::kFinalized.groups);
   request.set_commands(tally.commands());

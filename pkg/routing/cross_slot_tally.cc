@@ -28,6 +28,25 @@ std::string_view ClientsName(std::string_view command) {
   return command;
 }
 
+// Whether `later` waits for `earlier` wherever their slots lie (order/ticket.h).
+bool KeepsOrder(const Footprint& earlier, const Footprint& later) {
+  if (earlier.any_slot || later.any_slot) return true;
+  if ((later.announces && earlier.stores) || (later.deletes && earlier.modifies)) return true;
+  return std::ranges::any_of(later.slots, [&earlier](shard::Slot slot) {
+    return std::ranges::binary_search(earlier.slots, slot);
+  });
+}
+
+bool IsFromApplication(const ShardOp& op) {
+  return !op.slots.empty() && !op.command->is(redis::kProxiesOnly);
+}
+
+void AddRow(const CrossSlotTally::Row& more, CrossSlotTally::Row& sum) {
+  sum.needs_one_group = more.needs_one_group;
+  sum.count += more.count;
+  for (const std::string& example : more.examples) KeepExample(example, sum.examples);
+}
+
 }  // namespace
 
 std::string_view KeyPrefix(std::string_view key) {
@@ -72,6 +91,27 @@ void CrossSlotTally::CountRound(const ShardOp& op) {
   AddPattern(std::move(pattern));
 }
 
+// A pipeline keeps its order if each pair of neighbours does, so one comparison is enough.
+void CrossSlotTally::CountIfUnordered(const ShardOp& op) {
+  Ticket* before = op.order == nullptr ? nullptr : op.order->Before(op);
+  if (before == nullptr) return;
+  const ShardOp& earlier = OpOf(*before);
+  if (KeepsOrder(earlier, op) || !IsFromApplication(earlier) || !IsFromApplication(op)) return;
+  Row& row = pipelines_[shard::PipelineRowOf(earlier.modifies, op.modifies)];
+  if (++row.count > kSampledCommands) return;
+  for (const ShardOp* each : {&earlier, &op}) {
+    ForEachKey(*each, [&row](std::string_view key, uint8_t /*database*/) { row.Sample(key); });
+  }
+}
+
+std::vector<CrossSlotTally::Row> CrossSlotTally::PipelineRows() const {
+  std::vector<Row> rows;
+  for (size_t i = 0; i < pipelines_.size(); ++i) {
+    if (pipelines_[i].count > 0) rows.emplace_back(pipelines_[i]).command = shard::kPipelineRows[i];
+  }
+  return rows;
+}
+
 void CrossSlotTally::AddPattern(Pattern more) {
   AddToSketch(patterns_, kMaxPatterns, std::move(more), [](const Pattern& a, const Pattern& b) {
     return a.command == b.command && a.prefixes == b.prefixes;
@@ -81,12 +121,8 @@ void CrossSlotTally::AddPattern(Pattern more) {
 void CrossSlotTally::Add(const CrossSlotTally& other) {
   commands_ += other.commands_;
   round_commands_ += other.round_commands_;
-  for (const Row& more : other.rows_) {
-    Row& row = RowOf(more.command, more.atomic);
-    row.needs_one_group = more.needs_one_group;
-    row.count += more.count;
-    for (const std::string& example : more.examples) KeepExample(example, row.examples);
-  }
+  for (const Row& more : other.rows_) AddRow(more, RowOf(more.command, more.atomic));
+  for (size_t i = 0; i < pipelines_.size(); ++i) AddRow(other.pipelines_[i], pipelines_[i]);
   for (const Pattern& more : other.patterns_) AddPattern(more);
 }
 

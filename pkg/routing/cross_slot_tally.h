@@ -1,14 +1,18 @@
 // Counts commands whose keys lie in several slots. A move may put those slots into different
 // groups, and then the atomic ones need rounds. An operator sees these counts before a cluster
-// grows, and afterwards the keys that cause most rounds.
+// grows, and afterwards the keys that cause most rounds. It also counts the pipelined commands that
+// could then pass the command before them.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
+
+#include "pkg/shard/pipeline_rows.h"
 
 namespace kdb::routing {
 
@@ -52,11 +56,15 @@ class CrossSlotTally {
   void CountOneGroup(std::string_view command, bool in_transaction);
   // Call it once for each op that goes to a round.
   void CountRound(const ShardOp& op);
+  // Call it once for each new op, before it is routed.
+  void CountIfUnordered(const ShardOp& op);
   void Add(const CrossSlotTally& other);
 
   uint64_t commands() const { return commands_; }
   uint64_t round_commands() const { return round_commands_; }
   std::span<const Row> rows() const { return rows_; }
+  // Returns those of shard::kPipelineRows that have a count.
+  std::vector<Row> PipelineRows() const;
   // Unordered. Frequent patterns keep their places among any number of rare ones.
   std::span<const Pattern> patterns() const { return patterns_; }
 
@@ -67,6 +75,7 @@ class CrossSlotTally {
   uint64_t commands_ = 0;
   uint64_t round_commands_ = 0;
   std::vector<Row> rows_;
+  std::array<Row, shard::kPipelineRows.size()> pipelines_;  // without their names
   std::vector<Pattern> patterns_;
 };
 

@@ -89,7 +89,52 @@ class RouterCrossSlots : public RouterFixture {
     router_->SubmitTransaction(std::move(queued), {}, resp::Version::kResp2, client_,
                                [](const std::string&) {});
   }
+  // Returns the rows that count a pipeline of a new connection.
+  std::vector<std::string> RowsOfPipeline(std::initializer_list<std::string_view> commands) {
+    ClientHandle client;
+    for (const std::string_view command : commands) Send(command, client);
+    CrossSlotTally sum;
+    sum.Add(router_->TakeCrossSlots());
+    std::vector<std::string> lines;
+    for (const CrossSlotTally::Row& row : sum.PipelineRows()) {
+      lines.push_back(
+          fmt::format("{} {} [{}]", row.command, row.count, fmt::join(row.examples, " ")));
+    }
+    return lines;
+  }
 };
+
+TEST_F(RouterCrossSlots, PipelinesThatCouldOverlapAreCountedByKind) {
+  Ready();
+  EXPECT_THAT(RowsOfPipeline({"set data:1 x", "set ready:1 x", "incr data:2"}),
+              ElementsAre("pipeline: write, write 2 [data: ready:]"));
+  EXPECT_THAT(RowsOfPipeline({"set lock:1 me nx", "get data:1", "del lock:1"}),
+              ElementsAre("pipeline: read, write 1 [data: lock:]",
+                          "pipeline: write, read 1 [lock: data:]"));
+  EXPECT_THAT(RowsOfPipeline({"get ready:1", "get data:1"}),
+              ElementsAre("pipeline: read, read 1 [ready: data:]"));
+}
+
+TEST_F(RouterCrossSlots, PipelinesThatKeepTheirOrderAreNotCounted) {
+  Ready();
+  EXPECT_THAT(RowsOfPipeline({"set {u}:name x", "set {u}:ready 1", "get {u}:name"}), IsEmpty());
+  EXPECT_THAT(RowsOfPipeline({"set job:1 x", "rpush queue 1", "del lock", "srem s m"}), IsEmpty());
+  EXPECT_THAT(RowsOfPipeline({"get a", "eval x 1 b", "set c 1"}), IsEmpty());
+  router_.reset();
+  Make({.strict_order = true}, links_);
+  Ready();
+  EXPECT_THAT(RowsOfPipeline({"set data:1 x", "set ready:1 x"}), IsEmpty());
+}
+
+TEST_F(RouterCrossSlots, ACommandAfterAReplyIsNoPipeline) {
+  ScriptedLink& link = Ready();
+  for (const char* command : {"set data:1 x", "set ready:1 x"}) {
+    Send(command);
+    Settle();
+    link.Executed(link.writes.size() - 1);
+  }
+  EXPECT_THAT(router_->TakeCrossSlots().PipelineRows(), IsEmpty());
+}
 
 TEST_F(RouterCrossSlots, CommandsThatWorkWithAnyNumberOfGroupsAreNotCounted) {
   Ready();

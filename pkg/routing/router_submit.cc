@@ -76,6 +76,7 @@ void Router::Start(OpPtr op, std::string reply) {
     if (op->slots.empty() && routes_.any_owner()) reply = slots_.OfKeyless(*op);
   }
   live_.Add(*op);
+  if (reply.empty()) slots_.tally().CountIfUnordered(*op);
   reply.empty() ? Route(std::move(op)) : live_.Finish(std::move(op), std::move(reply));
 }
 

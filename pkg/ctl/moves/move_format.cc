@@ -9,6 +9,7 @@
 #include "pkg/ctl/moves/balance_format.h"
 #include "pkg/ctl/printable.h"
 #include "pkg/ctl/rescue_format.h"
+#include "pkg/shard/pipeline_rows.h"
 
 namespace kdb::ctl {
 namespace {
@@ -86,12 +87,15 @@ bool FailsAcrossGroups(const metapb::CrossSlotCount& count,
 std::string CrossSlotTable(const metapb::ListCrossSlotReply& reply) {
   constexpr const char* kRow = "  {:<24}{:>10}  {:<17}{}\n";
   std::string text = fmt::format(kRow, "COMMAND", "COUNT", "ACROSS GROUPS", "KEYS BEGIN WITH");
-  bool some_fail = false;
+  bool some_fail = false, some_overlap = false;
   for (const metapb::CrossSlotCount& count : reply.counts()) {
     const bool fails = FailsAcrossGroups(count, reply);
+    const bool overlaps = shard::IsPipelineRow(count.command());
     some_fail = some_fail || fails;
+    some_overlap = some_overlap || overlaps;
+    const char* otherwise = overlaps ? "may reorder" : "is slower";
     text += fmt::format(kRow, Printable(count.command()), count.count(),
-                        fails ? "fails" : "is slower", QuotedPrefixes(count.examples()));
+                        fails ? "fails" : otherwise, QuotedPrefixes(count.examples()));
   }
   if (some_fail && reply.runs_rounds()) {
     text +=
@@ -101,6 +105,11 @@ std::string CrossSlotTable(const metapb::ListCrossSlotReply& reply) {
     text +=
         "A server or proxy runs a release before 0.6.0, or has not reported. Finish the upgrade, "
         "or give the keys a hash tag, as in {user:7}:cart.\n";
+  }
+  if (some_overlap) {
+    text +=
+        "Across groups, a pipelined command can pass the one before it. If the application needs "
+        "that order, use a hash tag, MULTI or the proxy setting strict-order.\n";
   }
   if (reply.runs_rounds() && reply.many_atomic()) {
     text += fmt::format(
@@ -247,6 +256,7 @@ nlohmann::json CrossSlotJson(const metapb::ListCrossSlotReply& reply) {
     counts.push_back({{"command", count.command()},
                       {"atomic", count.atomic()},
                       {"fails", FailsAcrossGroups(count, reply)},
+                      {"may_reorder", shard::IsPipelineRow(count.command())},
                       {"count", count.count()},
                       {"examples", PrintablePrefixes(count.examples())}});
   }

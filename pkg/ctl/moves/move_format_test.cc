@@ -63,6 +63,19 @@ TEST(MoveFormat, KeysInTheCheckStayText) {
   EXPECT_THAT(CrossSlotJson(reply).dump(), HasSubstr(R"(\\x1b[2J\\xff)"));
 }
 
+TEST(MoveFormat, PipelinesMayReorderAndDoNotFail) {
+  metapb::ListCrossSlotReply reply;
+  metapb::CrossSlotCount& count = *reply.add_counts();
+  count.set_command("mset");
+  EXPECT_THAT(CrossSlotText(reply), ::testing::Not(HasSubstr("strict-order")));
+  EXPECT_EQ(CrossSlotJson(reply)["counts"][0]["may_reorder"], false);
+  count.set_command("pipeline: write, write");
+  EXPECT_THAT(CrossSlotText(reply), HasSubstr("0  may reorder"));
+  EXPECT_THAT(CrossSlotText(reply), HasSubstr("strict-order"));
+  EXPECT_EQ(CrossSlotJson(reply)["counts"][0]["may_reorder"], true);
+  EXPECT_EQ(CrossSlotJson(reply)["counts"][0]["fails"], false);
+}
+
 TEST(MoveFormat, WithRoundsOnlyCommandsThatNeedOneGroupFail) {
   metapb::ListCrossSlotReply reply;
   metapb::CrossSlotCount& count = *reply.add_counts();
