@@ -59,7 +59,7 @@ void Connection::SendScriptBurst() {
   }
 }
 
-// A write and its release, or enough deletes for a burst, with other calls in between.
+// A write and its release, or many deletes, with other calls in between.
 void Connection::SendDeletes() {
   Workload& workload = parts_.workload;
   Send(random_.OneIn(3) ? workload.Push() : workload.Data(family_));

@@ -22,9 +22,6 @@ constexpr char kLoopEnd[] = "redis.call('append', key, entry) end return r";
 constexpr char kProvenSeldomWrites[] =
     "--proven, seldom writes\nif ARGV[1] then return {redis.call('append', KEYS[1], ARGV[1])} end "
     "return {redis.call('strlen', KEYS[1])}";
-constexpr char kProvenDeletes[] =
-    "--proven, deletes\nreturn {redis.call('append', KEYS[1], ARGV[1]), redis.call('del', "
-    "KEYS[2])}";
 constexpr char kAnyCommand[] = "--any command\nreturn {redis.call(unpack(ARGV))}";
 constexpr char kKeysScript[] = "--keys\nlocal names = redis.call('keys', ARGV[1]) ";
 constexpr char kScanScript[] =
@@ -35,6 +32,25 @@ constexpr char kScanScript[] =
 constexpr char kWalkEnd[] =
     "return {names, ARGV[2] and redis.call('append', KEYS[1], ARGV[2]) or "
     "redis.call('strlen', KEYS[1])}";
+
+// Takes the deletes of docs/guarantees.md in turn. Each succeeds on a key that does not exist.
+Words NthDelete(size_t nth, const std::string& key) {
+  const Words commands[] = {{"del", key},
+                            {"unlink", key},
+                            {"getdel", key},
+                            {"delex", key, "ifeq", "v"},
+                            {"delifeq", key, "v"},
+                            {"hdel", key, "f"},
+                            {"hgetdel", key, "fields", "1", "f"},
+                            {"srem", key, "m"},
+                            {"zrem", key, "m"},
+                            {"lrem", key, "1", "e"},
+                            {"xack", key, "g", "1-0"},
+                            {"xackdel", key, "g", "ids", "1", "1-0"},
+                            {"xdel", key, "1-0"},
+                            {"xdelex", key, "ids", "1", "1-0"}};
+  return commands[nth % std::size(commands)];
+}
 
 // Derives the call's traits from its accesses.
 Call MakeCall(std::vector<Words> commands, std::vector<Access> accesses, bool listed) {
@@ -94,10 +110,7 @@ Words Workload::CommandFor(const Access& access) const {
     return list ? Words{"lrange", key, "0", "-1"} : Words{"get", key};
   }
   if (access.kind == Access::kRelease) {
-    const std::string key = keys_.At(object, "lock");
-    const Words commands[] = {
-        {"del", key}, {"getdel", key}, {"hdel", key, "f"}, {"zrem", key, "m"}};
-    return commands[next() % std::size(commands)];
+    return NthDelete(next(), keys_.At(object, "lock"));
   }
   if (access.kind == Access::kNames) return {"keys", Keys::FamilyPattern(object)};
   if (access.kind == Access::kPage || access.kind == Access::kPlainPage) {
@@ -198,9 +211,14 @@ Call Workload::Delete(size_t place) {
   const uint64_t kind = random_.Uniform(6);
   if (kind == 0) return Transaction(both);
   if (kind > 1) return Plain(Access::kRelease, place);
-  return MakeCall({{"eval", kProvenDeletes, "2", keys_.Log(place), keys_.At(place, "lock"),
-                    keys_.Entry(place, next())}},
-                  both, /*listed=*/true);
+  const Words release = CommandFor(both[1]);
+  std::string text = fmt::format(
+      "--proven, {0}\nreturn {{redis.call('append', KEYS[1], ARGV[1]), redis.call('{0}', KEYS[2]",
+      release[0]);
+  for (size_t i = 2; i < release.size(); ++i) text += fmt::format(", '{}'", release[i]);
+  return MakeCall(
+      {{"eval", text + ")}", "2", keys_.Log(place), release[1], keys_.Entry(place, next())}}, both,
+      /*listed=*/true);
 }
 
 // These change nothing. A push may pass them, but not the data before them.
