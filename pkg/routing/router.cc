@@ -182,6 +182,9 @@ void Router::Borrow(OpPtr op) {
     Reply reply = cross_group_ == nullptr ? CrossSlotReply(*op) : OneGroupReply(*op);
     return live_.Finish(std::move(op), std::move(reply));
   }
+  if (op->crossing == Crossing::kBurst && KDB_MUTANT(burst_is_never_sent)) {
+    return places_.Park(std::move(op));
+  }
   op->refused_by = 0;
   op = places_.Admit(std::move(op), {.place = Place::kRound});
   if (op == nullptr) return;

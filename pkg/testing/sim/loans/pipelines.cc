@@ -20,6 +20,11 @@ constexpr size_t kPipelinedCallsAfterFaults = 300;
 constexpr size_t kFullPipeline = 12;
 constexpr std::chrono::seconds kPipelinesLimit{60};
 
+// The first commands of a pipeline must fit into the deadline, and each may need a round.
+bool HasShortDeadline(const Scenario& scenario) {
+  return scenario.router.deadline < std::chrono::seconds(scenario.has_tiny_batches() ? 10 : 3);
+}
+
 }  // namespace
 
 class Pipelines::Sender final : public QueueUser {
@@ -102,10 +107,16 @@ void Pipelines::Stop() {
   for (const auto& sender : senders_) sender->Stop();
 }
 
-// In a slow cluster, a long pipeline can outlast its deadline without any fault.
+// Without faults, only a deadline that the scenario has shrunk excuses a timeout. After a clock
+// fault, a step of log time may still make a command late.
 bool Pipelines::IsExcused(std::string_view error) const {
-  const bool skew = world_.scenario.Has(Fault::kClock) && error.find("clocks") != error.npos;
-  return !last_reads_ && (skew || error.starts_with("TIMEOUT ") || error.starts_with("UNKNOWN "));
+  if (phase_ == Phase::kLastReads) return false;
+  const Scenario& scenario = world_.scenario;
+  const bool wrong_clocks = scenario.Has(Fault::kClock);
+  if (!error.starts_with("TIMEOUT ") && !error.starts_with("UNKNOWN ")) {
+    return wrong_clocks && error.find("clocks") != error.npos;
+  }
+  return phase_ == Phase::kFaults || wrong_clocks || HasShortDeadline(scenario);
 }
 
 bool Pipelines::AwaitIdle() {
@@ -117,6 +128,7 @@ bool Pipelines::AwaitIdle() {
 
 bool Pipelines::Finish() {
   if (senders_.empty()) return true;
+  if (AwaitIdle()) phase_ = Phase::kCalm;
   call_limit_ = history_->calls().size() + kPipelinedCallsAfterFaults;
   Start();
   const auto sent = [this] { return history_->calls().size() >= call_limit_; };
@@ -125,7 +137,7 @@ bool Pipelines::Finish() {
   }
   Stop();
   if (AwaitIdle()) {
-    last_reads_ = true;
+    phase_ = Phase::kLastReads;
     senders_.front()->ReadAllLogs();
     if (AwaitIdle()) order::Judge(*history_);
   }

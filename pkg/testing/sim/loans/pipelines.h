@@ -30,6 +30,7 @@ class Pipelines {
 
  private:
   class Sender;
+  enum class Phase { kFaults, kCalm, kLastReads };
 
   bool IsExcused(std::string_view error) const;
   bool AwaitIdle();
@@ -39,7 +40,7 @@ class Pipelines {
   std::unique_ptr<order::Workload> workload_;
   std::vector<std::unique_ptr<Sender>> senders_;
   size_t call_limit_ = 0;
-  bool last_reads_ = false;
+  Phase phase_ = Phase::kFaults;
 };
 
 }  // namespace kdb::sim
