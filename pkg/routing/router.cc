@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "pkg/base/mutant.h"
-#include "pkg/routing/order/delete_bursts.h"
 #include "pkg/routing/parts/cut.h"
 #include "pkg/routing/scripts/bursts.h"
 #include "pkg/routing/scripts/op_scripts.h"
@@ -41,8 +40,8 @@ Way WayOf(const ShardOp& op, uint64_t gid, const GroupSession& session) {
   if (!op.writes()) {
     return {Place::kReading, gid, session.forming_read_batch(op), /*may_ride=*/MayRide(op)};
   }
-  const bool comes_back = op.setback == Setback::kKeyIsCopied || !op.cursor.empty();
-  return {.place = comes_back ? Place::kAlone : Place::kLogged, .gid = gid, .is_step = op.step};
+  const bool may_return = op.setback == Setback::kKeyIsCopied || !op.cursor.empty() || IsWide(op);
+  return {.place = may_return ? Place::kAlone : Place::kLogged, .gid = gid, .is_step = op.step};
 }
 
 // An op that a group has seen may have left a claim or a blocked slot there, which only the log
@@ -90,6 +89,7 @@ void Router::SetCatalog(std::shared_ptr<const shard::SlotTable> table) {
 
 void Router::Route(OpPtr op) {
   if (op->unwanted()) return live_.Drop(std::move(op));
+  if (op->in_long_pipeline) live_.ExtendDeadline(*op);
   if (const uint64_t target = op->target; target != 0) return Dispatch(std::move(op), target);
   if (op->slots.empty()) {
     if (!routes_.any_owner()) return places_.Park(std::move(op));
@@ -98,7 +98,10 @@ void Router::Route(OpPtr op) {
     if (!end.empty()) return live_.Finish(std::move(op), std::move(end));
   }
   if (routes_.any_abandoned() && FailsForRescue(op)) return;
-  if (IsWide(*op)) return Cut(std::move(op));
+  if (op->step && IsWide(*op)) return Cut(std::move(op));
+  if (KDB_MUTANT(deletes_share_round) && op->deletes && op->crossing == Crossing::kAsNeeded) {
+    op->crossing = Crossing::kBurst;
+  }
   if (op->crossing == Crossing::kStrays || op->crossing == Crossing::kBurst) {
     return Borrow(std::move(op));
   }
@@ -112,8 +115,6 @@ void Router::Route(OpPtr op) {
 
 void Router::RouteAcross(OpPtr op) {
   op->refused_by = 0;
-  // Its burst has failed, and one of its slots has moved. It must not be cut for that.
-  if (std::exchange(op->joined_deletes, false)) op->crossing = Crossing::kAsNeeded;
   const bool atomic = cross_group_ != nullptr && options_.atomic_multi_key &&
                       op->crossing == Crossing::kAsNeeded && MayBeAtomic(*op) &&
                       !(op->writes() && KDB_MUTANT(mset_is_cut));
@@ -143,11 +144,10 @@ void Router::Dispatch(OpPtr op, uint64_t gid) {
   Way way = WayOf(*op, gid, session);
   // A cluster's only group neither lends nor moves slots.
   way.chains = session.apply_level() >= kOrderLevel || !routes_.several_groups();
-  if (cross_group_ != nullptr && routes_.several_groups() &&
-      (TakesTurns(*op) || MayLeadDeletes(*op))) {
+  if (cross_group_ != nullptr && routes_.several_groups() && TakesTurns(*op)) {
     // By the next flush, the rest of its pipeline has arrived.
     if (op->place == Place::kNew) return places_.Keep(std::move(op), Place::kBehind);
-    if (PrefersRound(*op, way) || BeginsDeleteBurst(*op)) return Borrow(std::move(op));
+    if (PrefersRound(*op, way)) return Borrow(std::move(op));
   }
   if (MayBeTried(*op, session)) {
     const Way as_read{Place::kReading, gid, session.forming_read_batch(*op)};
@@ -165,7 +165,7 @@ void Router::Dispatch(OpPtr op, uint64_t gid) {
 
 // Only an op that begins a turn looks for a burst, so a long pipeline is not walked for each op.
 bool Router::PrefersRound(ShardOp& op, const Way& way) {
-  if (!TakesTurns(op) || !op.order->WouldAdmit(op, way)) return false;
+  if (!op.order->WouldAdmit(op, way)) return false;
   if (op.crossing != Crossing::kAsNeeded || op.reach == Reach::kOneGroup) return false;
   if (op.script_id != 0 && hints_.Borrows(ScriptUseOf(op))) {
     op.crossing = Crossing::kStrays;
@@ -177,17 +177,13 @@ bool Router::PrefersRound(ShardOp& op, const Way& way) {
   return begins_turn && MarkBurst(op, routes_, groups_, hints_);
 }
 
-// Only a delete whose earlier writes have ended, or are in rounds, looks for a burst.
-bool Router::BeginsDeleteBurst(ShardOp& op) {
-  return op.place == Place::kBehind && MayLeadDeletes(op) &&
-         op.order->WouldAdmit(op, {.place = Place::kRound}) &&
-         MarkDeleteBurst(op, routes_, groups_);
-}
-
 void Router::Borrow(OpPtr op) {
   if (cross_group_ == nullptr || op->reach == Reach::kOneGroup) {
     Reply reply = cross_group_ == nullptr ? CrossSlotReply(*op) : OneGroupReply(*op);
     return live_.Finish(std::move(op), std::move(reply));
+  }
+  if (op->crossing == Crossing::kBurst && KDB_MUTANT(burst_is_never_sent)) {
+    return places_.Park(std::move(op));
   }
   op->refused_by = 0;
   op = places_.Admit(std::move(op), {.place = Place::kRound});
@@ -200,7 +196,7 @@ void Router::Borrow(OpPtr op) {
   taken.setback = Setback::kNone;
   taken.timeout_reason = Awaited::kRounds;
   taken.cursor.clear();
-  if (!taken.joined_deletes) slots_.tally().CountRound(taken);
+  slots_.tally().CountRound(taken);
   places_.Keep(std::move(op), Place::kRound);
   cross_group_->Take(taken);
 }
