@@ -24,6 +24,8 @@ class Clock {
   virtual Duration SinceBoot() const { return Monotonic(); }
   // Milliseconds since the Unix epoch; may jump either way.
   virtual int64_t WallMillis() const = 0;
+  // The same time in microseconds, as finely as this clock knows it.
+  virtual int64_t WallMicros() const { return WallMillis() * 1000; }
   // What the calling thread has computed for, since an arbitrary start.
   virtual Duration ThreadCpu() const { return Monotonic(); }
 };
@@ -35,8 +37,9 @@ class SystemClock final : public Clock {
   Duration Monotonic() const override {
     return std::chrono::steady_clock::now().time_since_epoch();
   }
-  int64_t WallMillis() const override {
-    return std::chrono::duration_cast<std::chrono::milliseconds>(
+  int64_t WallMillis() const override { return WallMicros() / 1000; }
+  int64_t WallMicros() const override {
+    return std::chrono::duration_cast<std::chrono::microseconds>(
                std::chrono::system_clock::now().time_since_epoch())
         .count();
   }

@@ -20,6 +20,7 @@ class StillClock final : public Clock {
  public:
   Duration Monotonic() const override { return now; }
   int64_t WallMillis() const override { return wall_ms; }
+  int64_t WallMicros() const override { return wall_ms * 1000 + 456; }
   Duration now = std::chrono::seconds(1000);
   int64_t wall_ms = 1'700'000'000'123;
 };

@@ -13,10 +13,10 @@ namespace kdb::proxy {
 namespace {
 
 void Time(LocalCall& call) {
-  int64_t ms = call.proxy.clock.WallMillis();
+  const int64_t now_us = call.proxy.clock.WallMicros();
   call.reply.Array(2);
-  call.reply.Bulk(std::to_string(ms / 1000));
-  call.reply.Bulk(std::to_string(ms % 1000 * 1000));
+  call.reply.Bulk(std::to_string(now_us / 1'000'000));
+  call.reply.Bulk(std::to_string(now_us % 1'000'000));
 }
 
 // Every proxy takes writes, and its clients see no replicas.

@@ -16,7 +16,7 @@ void AddGroup(catalog::Catalog& catalog, catalog::Group::State state, int voters
 }
 
 TEST_F(LocalReplicationTest, TimeIsTheWallClocks) {
-  EXPECT_EQ(Run({"time"}), "*2\r\n$10\r\n1700000000\r\n$6\r\n123000\r\n");
+  EXPECT_EQ(Run({"time"}), "*2\r\n$10\r\n1700000000\r\n$6\r\n123456\r\n");
 }
 
 TEST_F(LocalReplicationTest, EveryProxyIsAMasterWithoutReplicas) {
