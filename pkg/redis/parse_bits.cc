@@ -102,8 +102,6 @@ absl::StatusOr<BitRange> ParseBitCountRange(ArgSpan args) {
   KDB_ASSIGN_OR_RETURN(range.start, IntegerArgument(args[0]));
   KDB_ASSIGN_OR_RETURN(range.end, IntegerArgument(args[1]));
   range.has_end = true;
-  // What ends before it begins is empty, whatever the unit.
-  if (range.start < 0 && range.end < 0 && range.start > range.end) return range;
   if (args.size() == 3) KDB_RETURN_IF_ERROR(TakeUnit(args[2], &range));
   return range;
 }

@@ -1,7 +1,9 @@
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <climits>
 
+#include "pkg/base/apply_levels.h"
 #include "pkg/script/arguments.h"
 #include "pkg/script/json.h"
 #include "pkg/script/library.h"
@@ -10,32 +12,72 @@
 namespace kdb::script {
 namespace {
 
-JsonSettings& Settings(Vm& vm) { return vm.session->json; }
+using JsonSetting = int JsonSettings::*;
+
+constexpr JsonSetting kJsonSettings[] = {
+    &JsonSettings::encode_sparse_convert,   &JsonSettings::encode_sparse_ratio,
+    &JsonSettings::encode_sparse_safe,      &JsonSettings::encode_max_depth,
+    &JsonSettings::encode_number_precision, &JsonSettings::encode_keep_buffer,
+    &JsonSettings::encode_invalid_numbers,  &JsonSettings::decode_max_depth,
+    &JsonSettings::decode_invalid_numbers,
+};
+
+// The functions of an instance from cjson.new() share a hidden table with the settings that the
+// script has changed. Returns null for a function of cjson itself.
+Table* InstanceSettings(Vm& vm) {
+  const Value& own = vm.RunningNative()->state[0];
+  return own.is_table() ? own.table : nullptr;
+}
+
+Value KeyOfSetting(JsonSetting setting) {
+  return static_cast<double>(std::ranges::find(kJsonSettings, setting) - kJsonSettings + 1);
+}
+
+JsonSettings Settings(Vm& vm) {
+  Table* const own = InstanceSettings(vm);
+  if (own == nullptr) return vm.session->json;
+  JsonSettings settings;
+  for (const JsonSetting setting : kJsonSettings) {
+    const Value value = own->Get(vm.heap(), KeyOfSetting(setting));
+    if (value.is_number()) settings.*setting = static_cast<int>(value.number);
+  }
+  return settings;
+}
+
+void ChangeSetting(Vm& vm, JsonSetting setting, int value) {
+  if (Table* const own = InstanceSettings(vm)) {
+    own->Set(vm.heap(), KeyOfSetting(setting), static_cast<double>(value));
+  } else {
+    vm.session->json.*setting = value;
+  }
+}
 
 void CheckSettingArguments(Vm& vm, int most) {
   CheckArgument(vm, vm.argument_count() <= most, most + 1, "found too many arguments");
 }
 
 // Changes a setting if there is an argument, and returns it.
-void IntegerSetting(Vm& vm, const Value& value, int* setting, int least, int most) {
+void IntegerSetting(Vm& vm, const Value& value, JsonSetting setting, int least, int most) {
   if (!value.is_nil()) {
     double number = 0;
     if (!vm.ToNumber(value, &number)) WrongType(vm, 1, "number");
     const bool fits = number >= least && number <= most;
     if (!fits) BadArgument(vm, 1, fmt::format("expected integer between {} and {}", least, most));
-    *setting = static_cast<int>(number);
+    ChangeSetting(vm, setting, static_cast<int>(number));
   }
-  vm.Push(static_cast<double>(*setting));
+  vm.Push(static_cast<double>(Settings(vm).*setting));
 }
 
-void SwitchSetting(Vm& vm, const Value& value, int* setting, bool has_null = false) {
+void SwitchSetting(Vm& vm, const Value& value, JsonSetting setting, bool has_null = false) {
   if (value.type == Type::kBoolean) {
-    *setting = value.boolean ? 1 : 0;
+    ChangeSetting(vm, setting, value.boolean ? 1 : 0);
   } else if (!value.is_nil()) {
-    *setting = has_null ? OptionArgument(vm, 1, "", {"off", "on", "null"})
-                        : OptionArgument(vm, 1, "", {"off", "on"});
+    ChangeSetting(vm, setting,
+                  has_null ? OptionArgument(vm, 1, "", {"off", "on", "null"})
+                           : OptionArgument(vm, 1, "", {"off", "on"}));
   }
-  *setting == 2 ? vm.Push(vm.heap().Intern("null")) : vm.Push(Value::Boolean(*setting == 1));
+  const int state = Settings(vm).*setting;
+  state == 2 ? vm.Push(vm.heap().Intern("null")) : vm.Push(Value::Boolean(state == 1));
 }
 
 int Encode(Vm& vm) {
@@ -55,33 +97,43 @@ int Decode(Vm& vm) {
 int EncodeSparseArray(Vm& vm) {
   CheckSettingArguments(vm, 3);
   const Value convert = vm.Argument(1), ratio = vm.Argument(2), safe = vm.Argument(3);
-  SwitchSetting(vm, convert, &Settings(vm).encode_sparse_convert);
-  IntegerSetting(vm, ratio, &Settings(vm).encode_sparse_ratio, 0, INT_MAX);
-  IntegerSetting(vm, safe, &Settings(vm).encode_sparse_safe, 0, INT_MAX);
+  SwitchSetting(vm, convert, &JsonSettings::encode_sparse_convert);
+  IntegerSetting(vm, ratio, &JsonSettings::encode_sparse_ratio, 0, INT_MAX);
+  IntegerSetting(vm, safe, &JsonSettings::encode_sparse_safe, 0, INT_MAX);
   return 3;
 }
 
-template <int JsonSettings::*setting, int most>
+template <JsonSetting setting, int most>
 int Integer(Vm& vm) {
   CheckSettingArguments(vm, 1);
-  IntegerSetting(vm, vm.Argument(1), &(Settings(vm).*setting), 1, most);
+  IntegerSetting(vm, vm.Argument(1), setting, 1, most);
   return 1;
 }
 
-template <int JsonSettings::*setting, bool has_null = false>
+template <JsonSetting setting, bool has_null = false>
 int Switch(Vm& vm) {
   CheckSettingArguments(vm, 1);
-  SwitchSetting(vm, vm.Argument(1), &(Settings(vm).*setting), has_null);
+  SwitchSetting(vm, vm.Argument(1), setting, has_null);
   return 1;
 }
 
-// Its settings are those of cjson: the script has one set of them.
+Value BindToSettings(Heap& heap, const Value& function, Table* settings) {
+  Native* bound = heap.Create<Native>(Kind::kNative);
+  bound->run = static_cast<const Native*>(function.function)->run;
+  bound->state[0] = settings;
+  return Value::Function(bound);
+}
+
+// Below kParityLevel, an instance shares the settings of cjson.
 int New(Vm& vm) {
   const Value json = vm.globals()->Get(vm.heap(), vm.heap().Intern("cjson"));
   Table* made = NewTable(vm.heap());
+  Table* const settings = vm.apply_level >= kParityLevel ? NewTable(vm.heap()) : nullptr;
   Value key, value;
   while (json.table->Next(vm.heap(), &key, &value) && !key.is_nil()) {
-    made->Set(vm.heap(), key, value);
+    const bool binds =
+        settings != nullptr && value.is_function() && value.function->kind == Kind::kNative;
+    made->Set(vm.heap(), key, binds ? BindToSettings(vm.heap(), value, settings) : value);
   }
   return vm.Return(made);
 }

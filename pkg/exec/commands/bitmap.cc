@@ -1,6 +1,7 @@
 // SETBIT GETBIT BITCOUNT BITPOS.
 #include <bit>
 
+#include "pkg/base/apply_levels.h"
 #include "pkg/base/coding.h"
 #include "pkg/exec/call.h"
 #include "pkg/exec/types/bits.h"
@@ -107,8 +108,29 @@ absl::Status ForEachPiece(const Call& call, Entry& entry, const Span& span, Visi
   return absl::OkStatus();
 }
 
-// Redis judges the range only of a key that is there.
+// Below kParityLevel, only the range of an existing string is judged, as in Redis 7.0.
+absl::Status JudgeBeforeKey(const Call& call, const absl::StatusOr<redis::BitRange>& range) {
+  return call.env.level >= kParityLevel ? range.status() : absl::OkStatus();
+}
+
+// Both ends before the string's beginning would become its first unit.
+bool IsReversed(const redis::BitRange& range) {
+  return range.start < 0 && range.end < 0 && range.start > range.end;
+}
+
+// Below kParityLevel, a reversed range may have any unit.
+absl::StatusOr<redis::BitRange> RangeToCount(const Call& call) {
+  const redis::ArgSpan args = call.args.subspan(2);
+  if (call.env.level < kParityLevel && args.size() == 3) {
+    absl::StatusOr<redis::BitRange> ends = redis::ParseBitCountRange(args.first(2));
+    if (ends.ok() && IsReversed(*ends)) return ends;
+  }
+  return redis::ParseBitCountRange(args);
+}
+
 absl::Status BitCount(Call& call) {
+  const absl::StatusOr<redis::BitRange> parsed = RangeToCount(call);
+  KDB_RETURN_IF_ERROR(JudgeBeforeKey(call, parsed));
   Entry entry;
   KDB_RETURN_IF_ERROR(call.keys.Find(call.args[1], &entry));
   if (!entry.found()) {
@@ -116,11 +138,8 @@ absl::Status BitCount(Call& call) {
     return absl::OkStatus();
   }
   if (!entry.is_string()) return WrongType();
-  KDB_ASSIGN_OR_RETURN(const redis::BitRange range,
-                       redis::ParseBitCountRange(call.args.subspan(2)));
-  // Both before the string's beginning would become its first unit.
-  const bool reversed = range.start < 0 && range.end < 0 && range.start > range.end;
-  const Span span = reversed ? Span() : SpanOf(range, entry.length());
+  KDB_ASSIGN_OR_RETURN(const redis::BitRange range, parsed);
+  const Span span = IsReversed(range) ? Span() : SpanOf(range, entry.length());
   int64_t count = 0;
   auto add = [&count](std::string_view bytes, const Span& part, uint64_t /*first*/) {
     count += CountBits(bytes, part);
@@ -135,6 +154,8 @@ absl::Status BitPos(Call& call) {
   KDB_ASSIGN_OR_RETURN(const int64_t bit, redis::IntegerArgument(call.args[2]));
   if (bit != 0 && bit != 1) return ReplyError(call, "ERR The bit argument must be 1 or 0.");
   const bool wanted = bit == 1;
+  const absl::StatusOr<redis::BitRange> parsed = redis::ParseBitPosRange(call.args.subspan(3));
+  KDB_RETURN_IF_ERROR(JudgeBeforeKey(call, parsed));
   Entry entry;
   KDB_RETURN_IF_ERROR(call.keys.Find(call.args[1], &entry));
   if (!entry.found()) {
@@ -142,7 +163,7 @@ absl::Status BitPos(Call& call) {
     return absl::OkStatus();
   }
   if (!entry.is_string()) return WrongType();
-  KDB_ASSIGN_OR_RETURN(const redis::BitRange range, redis::ParseBitPosRange(call.args.subspan(3)));
+  KDB_ASSIGN_OR_RETURN(const redis::BitRange range, parsed);
   const Span span = SpanOf(range, entry.length());
   uint64_t found = span.end;
   auto find = [&](std::string_view bytes, const Span& part, uint64_t first) {

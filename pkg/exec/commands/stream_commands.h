@@ -10,7 +10,7 @@
 namespace kdb::exec {
 
 // XREADGROUP and XAUTOCLAIM stop early at these. A consumer can then work off a backlog that would
-// not fit into one op.
+// not fit into one op. From kParityLevel on, XREADGROUP of pending entries goes further if it can.
 inline constexpr size_t kMostDeliveredBytes = 4 << 20;
 inline constexpr uint64_t kMostDeliveredEntries = 20'000;
 

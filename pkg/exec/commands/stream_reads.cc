@@ -120,7 +120,7 @@ class GroupReader {
     uint64_t count = 0;
     while (count < ranks.size()) {
       DeliverPending(ranks.first + count++);
-      if (IsFull(++delivered)) break;
+      if (IsFull(++delivered) && (call_.env.level < kParityLevel || IsHalfSpent())) break;
     }
     call_.reply.InsertArray(begin, count);
   }
@@ -132,6 +132,15 @@ class GroupReader {
   bool IsFull(uint64_t delivered) const {
     return delivered >= kMostDeliveredEntries ||
            call_.reply.size() - call_.reply_begin >= kMostDeliveredBytes;
+  }
+
+  // Callers take a short list of pending entries for the whole one. So the list ends early only
+  // where the op might fail at one of its limits.
+  bool IsHalfSpent() const {
+    const Environment& env = call_.env;
+    const Work& work = call_.keys.work();
+    return call_.reply.size() - call_.reply_begin >= env.limits.max_reply_bytes / 2 ||
+           work.held() >= env.max_op_bytes / 2 || work.steps() >= env.max_work / 2;
   }
 
   // An entry that was deleted has no fields.

@@ -169,6 +169,31 @@ TEST_F(StreamTest, ALargeBacklogOfPendingEntriesComesInParts) {
   EXPECT_THAT(Flat("XAUTOCLAIM s g ann 0 0"), ::testing::HasSubstr("op-memory"));
 }
 
+TEST_F(StreamTest, PendingEntriesComeWholeUntilHalfOfALimit) {
+  Add(12, std::string(1 << 20, 'v'));
+  shard_("XGROUP CREATE s g 0");
+  for (int i = 0; i < 3; ++i) shard_("XREADGROUP GROUP g ann STREAMS s >");
+  const std::string_view read = "XREADGROUP GROUP g ann STREAMS s 0";
+  shard_.max_op_bytes() = 48 << 20;
+  EXPECT_EQ(Delivered(read), 12U);
+  shard_.limits().max_reply_bytes = 14 << 20;
+  EXPECT_EQ(Delivered(read), 7U);
+  shard_.max_op_bytes() = 11 << 20;
+  EXPECT_THAT(Delivered(read), ::testing::AllOf(::testing::Ge(4U), ::testing::Le(6U)));
+  shard_.set_level(kParityLevel - 1);
+  shard_.max_op_bytes() = 48 << 20;
+  EXPECT_EQ(Delivered(read), 4U);
+}
+
+TEST_F(StreamTest, ManyPendingEntriesComeWholeUntilHalfOfTheSteps) {
+  Add(21'000);
+  shard_("XGROUP CREATE s g 0");
+  for (int i = 0; i < 2; ++i) shard_("XREADGROUP GROUP g ann STREAMS s >");
+  EXPECT_EQ(Delivered("XREADGROUP GROUP g ann STREAMS s 0"), 21'000U);
+  shard_.set_max_work(10'000'000);
+  EXPECT_EQ(Delivered("XREADGROUP GROUP g ann STREAMS s 0"), 20'000U);
+}
+
 TEST_F(StreamTest, XautoclaimReturnsACursorBeforeItRunsOutOfSteps) {
   Add(1000);
   shard_("XGROUP CREATE s g 0");

@@ -80,5 +80,45 @@ TEST_F(Redis74AnswersTest, ApproximateTrimmingKeepsAboutAsManyEntries) {
   }
 }
 
+TEST_F(Redis74AnswersTest, ARangeOfBitsIsJudgedBeforeItsKey) {
+  Compare({"set", "string", "abc"});
+  Compare({"rpush", "list", "a"});
+  const std::vector<Args> ranges = {{},
+                                    {"0"},
+                                    {"x"},
+                                    {"0", "x"},
+                                    {"0", "1"},
+                                    {"0", "x", "y"},
+                                    {"0", "1", "y"},
+                                    {"-1", "-2", "y"},
+                                    {"-1", "-2", "bit"},
+                                    {"0", "1", "bit", "bit"}};
+  for (const char* key : {"string", "list", "missing"}) {
+    for (const Args& range : ranges) {
+      for (Args args :
+           {Args{"bitcount", key}, Args{"bitpos", key, "0"}, Args{"bitpos", key, "2"}}) {
+        args.insert(args.end(), range.begin(), range.end());
+        Compare(args);
+      }
+    }
+  }
+}
+
+TEST_F(Redis74AnswersTest, EachInstanceOfCjsonHasItsOwnSettings) {
+  CompareScript(
+      "local a, b = cjson.new(), cjson.new() a.encode_number_precision(3) "
+      "local encode = a.encode collectgarbage() "
+      "return {encode(1234.5678), b.encode(1234.5678), cjson.encode(1234.5678), "
+      "a.new().encode(1234.5678), a.encode_number_precision(), b.encode_number_precision()}");
+  CompareScript(
+      "local a = cjson.new() a.encode_sparse_array(true, 1, 1) a.decode_max_depth(1) "
+      "a.encode_invalid_numbers('null') return {a.encode({[5] = 1/0}), cjson.encode({[5] = 1}), "
+      "tostring(pcall(a.decode, '[[1]]')), #cjson.decode('[[1]]'), a.encode_sparse_array()}");
+  // Redis keeps the settings of cjson itself, so the script puts them back.
+  CompareScript(
+      "cjson.encode_number_precision(3) local text = cjson.new().encode(1234.5678) "
+      "cjson.encode_number_precision(14) return text");
+}
+
 }  // namespace
 }  // namespace kdb::exec
