@@ -14,7 +14,7 @@ REMAINING = {
     "pkg/exec/commands/internal_commands.cc": 1,
     "pkg/exec/commands/publish.cc": 1,
     "pkg/exec/limits/limit_commands.cc": 3,
-    "pkg/exec/scripting/proxy_commands.cc": 10,
+    "pkg/exec/scripting/proxy_commands.cc": 9,
     "pkg/exec/scripting/script_host.cc": 2,
     "pkg/migrate/follow/applier.cc": 2,
     "pkg/migrate/follow/ledger_sink.cc": 1,

@@ -32,11 +32,12 @@ namespace kdb::exec {
 
 using SlotSet = std::bitset<shard::kSlots>;
 
-class Lenders;       // lenders.h
-class Outbox;        // outbox.h
-class ScriptRunner;  // script_runner.h
-class UsedKeys;      // used_keys.h
-struct Step;         // steps.h
+class CommandPrices;  // command_prices.h
+class Lenders;        // lenders.h
+class Outbox;         // outbox.h
+class ScriptRunner;   // script_runner.h
+class UsedKeys;       // used_keys.h
+struct Step;          // steps.h
 
 // Exact numbers of keys per slot, kept by the shard (design 2: DBSIZE is cheap and exact). A key
 // whose time has come counts until it is deleted.
@@ -154,10 +155,13 @@ struct Environment {
   Step* step = nullptr;           // set if the next command may leave work for a later entry
   UsedKeys* used_keys = nullptr;  // set if the op's proxy asks which keys its scripts use
   // The op may be sent again in a later entry, and its proxy then adds the texts of its scripts.
+  // A read may be sent again through the log.
   bool may_defer = false;
   bool has_script_texts = false;
   // A script pays for what its commands read, and so they read all that they ever did.
   bool metered = false;
+  // Set if a script's own prices count for pages and searches (work.h).
+  CommandPrices* prices = nullptr;
   // Set while a script that may write is tried as a read: the steps that it may take. It stops
   // as soon as it needs more, or anything that only the log can do.
   std::optional<int64_t> try_steps = {};

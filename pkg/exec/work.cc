@@ -1,11 +1,13 @@
 #include "pkg/exec/work.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "pkg/base/check.h"
 #include "pkg/base/status.h"
 #include "pkg/exec/budget.h"
+#include "pkg/exec/scripting/command_prices.h"
 
 namespace kdb::exec {
 namespace {
@@ -26,6 +28,16 @@ void Work::Check() {
 
 void Work::SpendOnPage(size_t bytes) {
   Spend(kStepsPerPage + static_cast<int64_t>(bytes) / kBytesReadPerStep);
+}
+
+void Work::SpendOnPage(PageUse use, PagePool::Id page, size_t bytes) {
+  const std::optional<int64_t> known =
+      env_.prices == nullptr ? std::nullopt : env_.prices->UsePage(use, page, bytes);
+  known ? Spend(*known) : SpendOnPage(bytes);
+}
+
+void Work::SpendOnSearch() {
+  Spend(env_.prices == nullptr ? kStepsPerSearch : env_.prices->StepsOfSearch());
 }
 
 void Work::Hold(size_t bytes) {

@@ -16,6 +16,8 @@ inline constexpr int64_t kStepsPerPage = 200;  // read or written; and one for 1
 inline constexpr int64_t kStepsPerSearch = 60;
 inline constexpr int64_t kStepsPerElement = 10;  // visited, or compared in a sort
 
+enum class PageUse : uint8_t { kRead, kChange };
+
 // Ends a command in the middle. Execute catches it, so it never leaves this package. Collections
 // write only when they are saved, and so nothing is half written.
 struct Interruption {
@@ -37,6 +39,9 @@ class Work {
     if (steps_ > checked_until_) Check();
   }
   void SpendOnPage(size_t bytes);
+  // These two are for trees. A script pays less for a page that it has used before.
+  void SpendOnPage(PageUse use, PagePool::Id page, size_t bytes);
+  void SpendOnSearch();
   // Counts memory that the command keeps until it ends. Environment::max_op_bytes bounds it.
   void Hold(size_t bytes);
   // Refuses a command at once that would have to hold this much more.

@@ -102,7 +102,8 @@ absl::Status OpRunner::Run(const wire::Op& op, size_t room, wire::BatchReplyBuil
   env_.usage.steps = used_steps;
   stop_ = {};
   env_.user = env_.level >= kUserLevel ? op.user : std::string_view();
-  env_.may_defer = op.may_defer && scope_.refused != nullptr;
+  // A read is deferred to the log when its script calls TIME.
+  env_.may_defer = op.may_defer && (scope_.refused != nullptr || try_level_ >= kRisingTimeLevel);
   env_.has_script_texts = env_.may_defer && op.has_script_texts;
   env_.confined = op.confined && env_.borrowing == nullptr;
   const size_t published_before = env_.usage.published_bytes;

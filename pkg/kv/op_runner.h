@@ -63,6 +63,7 @@ class OpRunner {
   // The batch's proxy knows `throttled` and `locked`.
   void AllowThrottling() { may_throttle_ = true; }
   // For a read batch: scripts that may write are tried, by the rules of the group's apply level.
+  // Read-only scripts that call TIME may be deferred to the log.
   void AllowTries(uint32_t level) { try_level_ = level; }
   // `meter` may be null.
   void MeasureWith(LoadMeter* meter) { timer_ = OpTimer(meter); }

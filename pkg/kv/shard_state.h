@@ -39,6 +39,7 @@
 #include "pkg/kv/moves/dirty_records.h"
 #include "pkg/kv/ownership.h"
 #include "pkg/kv/rules.h"
+#include "pkg/kv/script_log.h"
 #include "pkg/kv/sessions.h"
 #include "pkg/kv/slots.h"
 #include "pkg/kv/system_records.h"
@@ -156,6 +157,8 @@ class ShardState final : public raftnode::StateMachine {
   int64_t applied_log_time_ms() const { return applied_log_time_ms_; }
   ShardStats stats() const;
   exec::SlotSet owned() const;
+  // For redis.log. Call it before Apply and Read. `log` outlives their calls.
+  void SetScriptLog(ScriptLog* log) { scripts_.set_log(log); }
   int64_t subscribers_asked_ms() const { return scripts_.subscribers_asked_ms(); }
   uint64_t undeclared_scripts() const { return scripts_.undeclared(); }
   uint64_t whole_database_calls() const { return scripts_.whole_database(); }

@@ -214,6 +214,7 @@ void GroupSession::AnswerWaitingFull() {
 }
 
 void GroupSession::KeepOut(OpPtr op, Reply reply) {
+  op->needs_log = false;  // a group without room answers such a script as a read
   if (!op->writes()) return listener_.ReadAgain(std::move(op));
   listener_.OnFailed(std::move(op), std::move(reply));
 }

@@ -20,7 +20,7 @@ constexpr auto kProbePatience = std::chrono::seconds(1);
 bool NamesTheCause(const ShardOp& op, wire::ResultCode code) {
   if (code == wire::ResultCode::kLocked) return false;
   if (code == wire::ResultCode::kThrottled) return op.slots.size() == 1;
-  return op.slots.size() == 1 && !op.command->may_write && !op.command->is(redis::kDerivesKeys) &&
+  return op.slots.size() == 1 && !op.command->may_write && !redis::UsesUnnamedKeys(*op.command) &&
          op.transaction == nullptr;
 }
 

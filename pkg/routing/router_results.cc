@@ -67,6 +67,10 @@ void Router::OnResult(OpPtr op, const wire::Result& result) {
     case wire::ResultCode::kLocked:
       return OnRefused(std::move(op), result);
     case wire::ResultCode::kDeferred:
+      if (op->place == Place::kReading) {
+        op->needs_log = true;
+        return ReadAgain(std::move(op));
+      }
       AddScriptTexts(*op);  // a missing one may be the cause
       return OnDeferred(std::move(op));
     case wire::ResultCode::kUnfinished:
@@ -124,7 +128,8 @@ void Router::OnOutcomeUnknown(OpPtr op) {
   live_.Finish(std::move(op), Reply::Error(ReplyKind::kUnknown, text));
 }
 
-// A read goes outside the log, before its client's later ops. A script that was tried goes into it.
+// A read goes outside the log, before its client's later ops. A script that was tried, or that
+// needs the log, goes into it.
 void Router::ReadAgain(OpPtr op) {
   if (op->unwanted()) return Drop(std::move(op));
   const uint64_t gid = op->gid;

@@ -189,6 +189,8 @@ struct ShardOp : Ticket {
   bool joined_deletes = false;
   // A read that was sent in vain. It does not ride the log, and is not tried again.
   bool retried_read = false;
+  // A read-only script has called TIME, which its group must store. The op now counts as a write.
+  bool needs_log = false;
   bool resumes = false;   // it was last encoded with the resume bit
   bool in_doubt = false;  // a round may have executed it
   uint8_t refusals = 0;   // how often it had to rest; saturates
@@ -221,7 +223,7 @@ struct ShardOp : Ticket {
   // The queue it is in.
   std::unique_ptr<ShardOp> next;
 
-  bool writes() const { return redis::Writes(*command); }
+  bool writes() const { return redis::Writes(*command) || needs_log; }
   bool tries() const { return place == Place::kReading && writes(); }
   bool rides() const { return place == Place::kRiding; }
   bool is_probe() const { return command == &kSlotProbe; }

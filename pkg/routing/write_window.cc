@@ -20,8 +20,9 @@ void OpEncoder::Add(const ShardOp& op, int64_t log_now_ms, Clock::Duration now, 
   scratch_.user = op.user == nullptr ? std::string_view() : *op.user;
   scratch_.resume = resume;
   const bool logged = IsInLog(op.place) || op.place == Place::kRound;
-  scratch_.may_defer = logged && level >= kBudgetLevel && !op.slots.empty();
-  scratch_.has_script_texts = scratch_.may_defer && !op.script_texts.empty();
+  const bool may_need_log = !logged && !op.writes() && op.has_command(redis::IsEval);
+  scratch_.may_defer = (logged || may_need_log) && level >= kBudgetLevel && !op.slots.empty();
+  scratch_.has_script_texts = logged && scratch_.may_defer && !op.script_texts.empty();
   scratch_.bounded_reply = op.rides();
   scratch_.cursor = op.cursor;
   const bool wants_keys = op.client && op.client->script_keys != nullptr;

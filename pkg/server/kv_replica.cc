@@ -77,6 +77,7 @@ KvReplica::KvReplica(const KvReplicaOptions& options, const catalog::BirthCertif
       readers_(std::move(readers), env.executors.raft, options.max_reply_bytes),
       proposer_(clock_),
       log_time_(proposer_, env.logger, env.metrics),
+      script_log_(env.logger, env.clock, env.metrics, [this] { return leads(); }),
       refused_(
           env.metrics.AddCounter("kdb_shard_batches_refused_total",
                                  "Read and write batches refused: not leader, busy or disk full")),
@@ -103,6 +104,7 @@ absl::Status KvReplica::Open(const catalog::BirthCertificate& birth) {
   digests_ = NewDigestCheck();
   state_->SetDigestListener(digests_.get());
   state_->SetMessageListener(&messages_);
+  state_->SetScriptLog(&script_log_);
   OnMembership(state_->applied().membership);
   // Before the node, which may lead at once.
   expiry_ = std::make_unique<Expiry>(

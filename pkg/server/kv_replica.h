@@ -21,6 +21,7 @@
 #include "pkg/obs/metrics.h"
 #include "pkg/raftnode/raft_node.h"
 #include "pkg/server/expiry.h"
+#include "pkg/server/leader_script_log.h"
 #include "pkg/server/log_time_watch.h"
 #include "pkg/server/logged_messages.h"
 #include "pkg/server/moves/import_gate.h"
@@ -180,6 +181,7 @@ class KvReplica final : public member::Replica, public MoveSource {
   Readers readers_;
   Proposer proposer_;
   LogTimeWatch log_time_;
+  LeaderScriptLog script_log_;
   ImportGate imports_;
   SlotThrottle throttle_;
   std::unique_ptr<kv::LookupJournal> lookups_;

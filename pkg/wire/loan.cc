@@ -29,9 +29,12 @@ void Fields(auto& io, Is<Miss> auto& m) { io(m.op, m.want); }
 void Fields(auto& io, Is<LenderOutcome> auto& m) { io(m.lender, m.outcome); }
 void Fields(auto& io, Is<Parcel> auto& m) {
   io(m.id, m.lender, m.level, m.rev, m.log_time_ms, m.no_room, m.slots, m.records);
-  io.Trailing(m.right_from_ms, m.listing, m.generations);
+  io.Trailing(m.right_from_ms, m.listing, m.generations, m.script_time_us);
 }
-void Fields(auto& io, Is<Outcome> auto& m) { io(m.id, m.rev, m.log_time_ms, m.slots, m.changes); }
+void Fields(auto& io, Is<Outcome> auto& m) {
+  io(m.id, m.rev, m.log_time_ms, m.slots, m.changes);
+  io.Trailing(m.script_time_us);
+}
 void Fields(auto& io, Is<LoanOp> auto& m) {
   io(m.kind, m.id, m.claimant, m.no_room, m.lender, m.slots, m.wants, m.outcome, m.settled);
   io.Trailing(m.home_level, m.from, m.keys);

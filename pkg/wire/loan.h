@@ -104,6 +104,8 @@ struct Parcel {
   std::optional<Listing> listing = std::nullopt;
   // For a loan of keys: the lender has reserved this many generations. The last one is `rev`.
   std::optional<uint64_t> generations = std::nullopt;
+  // The last TIME of the lender's scripts, or 0. It needs kRisingTimeLevel at both groups.
+  std::optional<int64_t> script_time_us = std::nullopt;
 };
 
 // Holds a committed run's changes to one lender's slots. Proxies pass it on as bytes.
@@ -116,6 +118,8 @@ struct Outcome {
   int64_t log_time_ms = 0;
   std::vector<SlotTotals> slots = {};  // those whose totals have changed
   std::string_view changes = {};       // as ChangesBuilder encodes them, without ranges
+  // The last TIME of the home's scripts. Only a lender whose parcel has such a time gets it.
+  std::optional<int64_t> script_time_us = std::nullopt;
 };
 
 enum class LoanKind : uint8_t {

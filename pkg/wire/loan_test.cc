@@ -136,5 +136,14 @@ TEST(LoanMessageTest, AnOpOfALoanHasOneCommandAndNoSlots) {
   EXPECT_FALSE(IsLoanOp(op, kRunCommand));
 }
 
+TEST(LoanMessageTest, TheTimeOfScriptsFollowsAllOtherFields) {
+  const std::string parcel = EncodeLoanMessage(Parcel{.id = kAttempt});
+  ExpectBytes(Parcel{.id = kAttempt, .script_time_us = 9},
+              parcel.substr(0, parcel.size() - 4) + std::string("\0\0\0\x01\x09", 5), 4);
+  const std::string outcome = EncodeLoanMessage(Outcome{.id = kAttempt});
+  ExpectBytes(Outcome{.id = kAttempt, .script_time_us = 9},
+              outcome.substr(0, outcome.size() - 4) + "\x01\x09", 4);
+}
+
 }  // namespace
 }  // namespace kdb::wire

@@ -9,6 +9,7 @@
 #include "pkg/exec/outbox.h"
 #include "pkg/exec/scripting/function_store.h"
 #include "pkg/exec/scripting/script_store.h"
+#include "pkg/exec/scripting/script_time.h"
 #include "pkg/kv/system_records.h"
 #include "pkg/storage/system_record.h"
 
@@ -32,6 +33,8 @@ class WholeSlotCopier {
     KDB_RETURN_IF_ERROR(Note("its functions", CopyRecord(exec::LibrarySetKey())));
     KDB_RETURN_IF_ERROR(Note("notify-keyspace-events", CopyRecord(exec::EventsKey())));
     KDB_RETURN_IF_ERROR(Note("its expiry pause", CopyRecord(exec::HoldKey())));
+    // The clocks pass this time within seconds, so its loss is no damage.
+    KDB_RETURN_IF_ERROR(CopyRecord(exec::ScriptTimeKey()).status());
     // From the loan totals to the outcomes (pkg/kv/FORMAT.md).
     KDB_RETURN_IF_ERROR(Note(kLedgerRecords, CopyRange({"\xff\xff\x07", "\xff\xff\x0b"})));
     KDB_RETURN_IF_ERROR(Write());

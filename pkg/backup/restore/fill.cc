@@ -127,7 +127,7 @@ class GroupSender {
     }
   }
 
-  // Scripts, libraries, the key events setting and the hold on expiry are the shared records.
+  // The shared records are the scripts, and those of kv::SharedRecordKeys.
   absl::Status SendRecords(uint64_t gid, Portion portion, bool with_shared) {
     KDB_RETURN_IF_ERROR(target_.Send(gid, NewOp(wire::ImportKind::kBegin, portion)));
     kv::DirtySlots dirty;

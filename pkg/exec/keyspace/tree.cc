@@ -58,7 +58,7 @@ void Tree::Release(Node& node) {
 
 void Tree::Open(Partition partition, std::string_view payload) {
   partition_ = partition;
-  work_.SpendOnPage(payload.size());
+  work_.SpendOnPage(PageUse::kRead, {}, payload.size());
   if (payload.empty()) return;
   if (!DecodeRoot(payload, &meta_)) Work::Fail(BadPage(partition_, 0, 0));
   last_stored_page_ = meta_.last_page;
@@ -87,7 +87,7 @@ Tree::Node& Tree::Child(Node& parent, size_t index) {
   const absl::Status read =
       ReadPage(work_.env().reader, partition_, meta_.generation, subtree, key_, &page);
   if (!read.ok()) Work::Fail(read);
-  work_.SpendOnPage(page.size());
+  work_.SpendOnPage(PageUse::kRead, {meta_.generation, entry.child}, page.size());
   Node& node = parent.KeepChild(index, std::make_unique<Node>());
   node.number = entry.child;
   Load(std::move(page), node);
@@ -113,7 +113,7 @@ void Tree::Unload(Node& node) {
 }
 
 void Tree::BeginSeek() {
-  work_.Spend(kStepsPerSearch);
+  work_.SpendOnSearch();
   const bool crowded = cached_ > kMostCachedByTree || work_.cached() > kMostCachedByCommand;
   if (!crowded || cached_ <= root_.cached) return;
   path_.clear();

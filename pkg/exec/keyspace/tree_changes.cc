@@ -44,7 +44,8 @@ void Tree::Pin(Node& node) {
 
 void Tree::MarkDirty(Node& node) {
   Pin(node);
-  if (!std::exchange(node.dirty, true)) work_.SpendOnPage(node.page.bytes().size());
+  if (std::exchange(node.dirty, true)) return;
+  work_.SpendOnPage(PageUse::kChange, {meta_.generation, node.number}, node.page.bytes().size());
 }
 
 std::unique_ptr<Tree::Node> Tree::NewChild(Node node) {
@@ -172,7 +173,7 @@ void Tree::SplitChild(Node& parent, size_t index, Edge edge) {
 
 void Tree::Erase(uint64_t first, uint64_t last) {
   if (first >= last) return;
-  work_.Spend(kStepsPerSearch);
+  work_.SpendOnSearch();
   path_.clear();
   EraseIn(root_, first, last);
   LowerRoot();

@@ -20,7 +20,12 @@ constexpr uint64_t kOtherBytesPerStep = 16;
 constexpr uint64_t kRecordBytesPer16Steps = 24;
 constexpr uint64_t kValueBytesPerStep = 8;
 constexpr uint64_t kDiscountOfKnownPages = 8;
-constexpr uint64_t kMostWorkOnKnownPages = 8000;  // the paths to both ends of a huge key
+constexpr uint64_t kMostWorkOnKnownPages = 8000;   // the paths to both ends of a huge key
+constexpr size_t kMostKnownPages = 32'768;         // about 32 MiB, which the engine's caches hold
+constexpr int64_t kStepsOfPageReadBefore = 120;    // it comes from the engine's caches
+constexpr int64_t kStepsOfPageChangedBefore = 20;  // it is in the batch's memory
+constexpr int64_t kKnownPageBytesPerStep = 64;
+constexpr int64_t kStepsOfKnownSearch = 15;
 
 // These options make a trim search the pending entries. A value that looks like one counts, too.
 bool SearchesGroups(const redis::Command& command, std::span<const std::string_view> args) {
@@ -56,11 +61,37 @@ void CommandPrices::Begin(const redis::Command& command, std::span<const std::st
   // At the ends of a key, a command meets the pages that the last one used.
   uses_known_pages_ =
       new_keys_ == 0 && command.is(redis::kWorksAtEnds) && !SearchesGroups(command, args);
+  works_on_list_ = (command.categories & redis::acl::kList) != 0;
 }
 
 uint64_t CommandPrices::StepsOfWork(uint64_t work) const {
   const uint64_t known = uses_known_pages_ ? std::min(work, kMostWorkOnKnownPages) : 0;
   return known / kDiscountOfKnownPages + (work - known);
+}
+
+// A root lies in its key's head, so it is known if the key is.
+std::optional<int64_t> CommandPrices::UsePage(PageUse use, PagePool::Id page, size_t bytes) {
+  const int64_t of_bytes = static_cast<int64_t>(bytes) / kKnownPageBytesPerStep;
+  if (page.second == 0) {
+    return new_keys_ == 0 ? std::optional(kStepsOfPageChangedBefore + of_bytes) : std::nullopt;
+  }
+  const auto known = pages_.find(page);
+  if (known == pages_.end()) {
+    if (pages_.size() < kMostKnownPages) pages_.emplace(page, use);
+    return std::nullopt;
+  }
+  const bool changed = known->second == PageUse::kChange;
+  if (use == PageUse::kRead) {
+    bytes_read_again_ += bytes;
+  } else if (!changed) {
+    known->second = PageUse::kChange;
+    return std::nullopt;
+  }
+  return (changed ? kStepsOfPageChangedBefore : kStepsOfPageReadBefore) + of_bytes;
+}
+
+int64_t CommandPrices::StepsOfSearch() const {
+  return new_keys_ == 0 ? kStepsOfKnownSearch : kStepsPerSearch;
 }
 
 uint64_t CommandPrices::StepsOfRest(const CommandCounts& counts) const {

@@ -5,9 +5,12 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string_view>
 
+#include "absl/container/flat_hash_map.h"
+#include "pkg/exec/work.h"
 #include "pkg/redis/command.h"
 
 namespace kdb::exec {
@@ -35,11 +38,26 @@ class CommandPrices {
   uint64_t StepsOfWork(uint64_t work) const;
   uint64_t StepsOfRest(const CommandCounts& counts) const;
 
+  // False where other rules price the command's pages: in a list, and at the ends of a known key.
+  bool prices_pages() const { return !uses_known_pages_ && !works_on_list_; }
+
+  // From kParityLevel on, a command asks these while it works, if prices_pages().
+
+  // Notes the use of a page, whose number is 0 for a root. Returns its steps if the script has used
+  // it in this way before.
+  std::optional<int64_t> UsePage(PageUse use, PagePool::Id page, size_t bytes);
+  int64_t StepsOfSearch() const;
+  // Counts the bytes of all pages whose price UsePage has given for reading them.
+  uint64_t bytes_read_again() const { return bytes_read_again_; }
+
  private:
   std::array<uint32_t, 64> recent_ = {};  // checksums of keys
   uint64_t argument_steps_ = 0;
   uint64_t new_keys_ = 0;
   bool uses_known_pages_ = false;
+  bool works_on_list_ = false;
+  absl::flat_hash_map<PagePool::Id, PageUse> pages_;  // a change outweighs a read
+  uint64_t bytes_read_again_ = 0;
 };
 
 }  // namespace kdb::exec

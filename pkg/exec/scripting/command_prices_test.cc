@@ -4,7 +4,10 @@
 
 #include <vector>
 
+#include "pkg/exec/test_shard_test.h"
 #include "pkg/redis/words.h"
+#include "pkg/resp/reply_reader.h"
+#include "pkg/testing/engine/memory_engine.h"
 
 namespace kdb::exec {
 namespace {
@@ -52,6 +55,61 @@ TEST(CommandPrices, SearchesAndScansPayInFull) {
         "xdel q 1-0", "xtrim q maxlen 0 acked", "hset q f v"}) {
     EXPECT_EQ(PriceOfWork(prices, line), 800) << line;
   }
+}
+
+TEST(CommandPrices, APageIsCheapFromItsSecondUse) {
+  CommandPrices prices;
+  constexpr PagePool::Id kPage{7, 3};
+  EXPECT_EQ(prices.UsePage(PageUse::kRead, kPage, 1000), std::nullopt);
+  const int64_t read_again = prices.UsePage(PageUse::kRead, kPage, 1000).value();
+  EXPECT_LT(read_again, kStepsPerPage);
+  EXPECT_EQ(prices.UsePage(PageUse::kChange, kPage, 1000), std::nullopt);
+  EXPECT_LT(prices.UsePage(PageUse::kChange, kPage, 1000).value(), read_again);
+  EXPECT_LT(prices.UsePage(PageUse::kRead, kPage, 1000).value(), read_again);
+  EXPECT_EQ(prices.bytes_read_again(), 2000);
+  EXPECT_EQ(prices.UsePage(PageUse::kRead, {8, 3}, 1000), std::nullopt);
+}
+
+TEST(CommandPrices, ARootAndASearchAreCheapInAKnownKey) {
+  CommandPrices prices;
+  PriceOfWork(prices, "hget h f");
+  EXPECT_EQ(prices.UsePage(PageUse::kRead, {}, 100), std::nullopt);
+  EXPECT_EQ(prices.StepsOfSearch(), kStepsPerSearch);
+  PriceOfWork(prices, "hget h f");
+  EXPECT_LT(prices.UsePage(PageUse::kRead, {}, 100).value(), kStepsPerPage);
+  EXPECT_LT(prices.StepsOfSearch(), kStepsPerSearch);
+}
+
+TEST(CommandPrices, ListsAndTheEndsOfKeysKeepTheirOwnPrices) {
+  CommandPrices prices;
+  for (const char* line : {"hget q f", "xrange q - +", "zadd q 1 m"}) {
+    PriceOfWork(prices, line);
+    EXPECT_TRUE(prices.prices_pages()) << line;
+  }
+  for (const char* line : {"lindex q 5", "xadd q * f v"}) {
+    PriceOfWork(prices, line);
+    EXPECT_FALSE(prices.prices_pages()) << line;
+  }
+}
+
+TEST(CommandPrices, AScriptKnowsOnlyAsManyPagesAsTheCachesHold) {
+  CommandPrices prices;
+  for (uint64_t page = 1; page <= 40'000; ++page) prices.UsePage(PageUse::kRead, {1, page}, 0);
+  EXPECT_NE(prices.UsePage(PageUse::kRead, {1, 1}, 0), std::nullopt);
+  EXPECT_EQ(prices.UsePage(PageUse::kRead, {1, 40'000}, 0), std::nullopt);
+}
+
+// Redisson's tryAdd does this, and its tests give it 200,000 members: 1,000 steps for each.
+TEST(CommandPrices, AScriptCanCheckAndAddManyMembers) {
+  TestShard shard(storage::NewMemoryEngine());
+  const std::string reply =
+      shard.Run({"EVAL",
+                 "for i = 1, 20000 do redis.call('zscore', 'z', i) end "
+                 "for i = 1, 20000 do redis.call('zadd', 'z', 1, 'user-' .. i * 7919 % 20000) end "
+                 "return os.clock() * 1e8 / redis.call('zcard', 'z')",
+                 "0"});
+  ASSERT_EQ(reply[0], ':') << reply;
+  EXPECT_LT(resp::ReadReply(reply).value().integer, 800);
 }
 
 }  // namespace

@@ -1,10 +1,8 @@
 #include "pkg/exec/scripting/proxy_commands.h"
 
 #include <algorithm>
-#include <ctime>
 #include <string>
 
-#include "pkg/base/mutant.h"
 #include "pkg/exec/budget.h"
 #include "pkg/exec/keyspace/database.h"
 #include "pkg/redis/parse.h"
@@ -52,14 +50,6 @@ void Select(Environment& env, std::string_view database, resp::ReplyWriter& repl
   reply.Ok();
 }
 
-void AnswerTime(const Environment& env, resp::ReplyWriter& reply) {
-  int64_t now_us = env.calendar.WallOf(env.now_ms) * 1000;
-  if (KDB_MUTANT(script_reads_machine_clock)) now_us = static_cast<int64_t>(std::clock());
-  reply.Array(2);
-  reply.Bulk(std::to_string(now_us / 1'000'000));
-  reply.Bulk(std::to_string(now_us % 1'000'000));
-}
-
 // A script never waits, and sees a standalone server. Its log entry is synced, which WAITAOF
 // reports.
 void AnswerWait(std::span<const std::string_view> args, resp::ReplyWriter& reply) {
@@ -98,9 +88,7 @@ uint64_t AnswerProxyCommand(Environment& env, const redis::Command& command,
     redis::SubscriberCounts::Answer(counts, command, args, reply);
     return counts.size() * (1 + (args.size() == 3 ? args[2].size() / 16 : 0));  // a pattern's work
   }
-  if (command.name == "time") {
-    AnswerTime(env, reply);
-  } else if (command.name == "info") {
+  if (command.name == "info") {
     AnswerInfo(env.level, args.subspan(1), reply);
   } else if (command.name == "select") {
     Select(env, args[1], reply);

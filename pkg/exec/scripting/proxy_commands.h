@@ -15,8 +15,8 @@ bool AnswersProxyCommand(const Environment& env, const redis::Command& command);
 // noscript.
 bool AnswersWait(const Environment& env, const redis::Command& command);
 
-// Appends the reply to such a command. PUBSUB needs `env.subscribers`. Returns the steps that it
-// costs beyond those of any call.
+// Appends the reply to such a command, except TIME. PUBSUB needs `env.subscribers`. Returns the
+// steps that it costs beyond those of any call.
 uint64_t AnswerProxyCommand(Environment& env, const redis::Command& command,
                             std::span<const std::string_view> args, resp::ReplyWriter& reply);
 

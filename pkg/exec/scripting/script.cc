@@ -114,6 +114,7 @@ absl::Status RunScript(Call& call, const ScriptRunner::Script& script, const std
   call.stop = host.Finish(call.reply_begin, call.reply);
   const bool failed = interpreter->stopped() || (env.try_steps && drew);
   if (failed && !call.stop.undoes()) call.stop.cause = Stop::Cause::kError;
+  host.WriteLog(call.stop);
   return absl::OkStatus();
 }
 

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "pkg/base/mutant.h"
 #include "pkg/base/status.h"
 #include "pkg/exec/absolute_times.h"
 #include "pkg/exec/budget.h"
@@ -14,6 +15,7 @@
 #include "pkg/exec/limit_advice.h"
 #include "pkg/exec/scripting/proxy_commands.h"
 #include "pkg/exec/scripting/script_runner.h"
+#include "pkg/exec/scripting/script_time.h"
 #include "pkg/exec/scripting/used_keys.h"
 #include "pkg/redis/one_group.h"
 #include "pkg/redis/parse.h"
@@ -42,9 +44,13 @@ bool RunsInProxies(const redis::Command& command) {
   return command.route == redis::Route::kProxy || command.route == redis::Route::kCatalog;
 }
 
-// Only log time is sure never to run backwards. PUBLISH counts as a write.
-bool NeedsLog(const redis::Command& command) {
-  return redis::Writes(command) || command.name == "time";
+bool IsTime(const redis::Command& command) { return command.name == "time"; }
+
+// Only the log can store the time that a run has read. PUBLISH counts as a write.
+bool NeedsLog(const Environment& env, const redis::Command& command) {
+  if (env.writer != nullptr) return false;
+  if (env.try_steps) return redis::Writes(command) || IsTime(command);
+  return env.may_defer && IsTime(command) && !KDB_MUTANT(read_only_time_is_not_stored);
 }
 
 // Below kPriceLevel. The price of a call covers the first KiB.
@@ -236,7 +242,7 @@ std::string_view ScriptHost::Judge(std::span<const std::string_view> args, scrip
   if (RunsInProxies(row) && !AnswersProxyCommand(env_, row)) return kNotAllowed;
   if (const std::string_view error = JudgeUser(row, args, meter); !error.empty()) return error;
   if (read_only_ && redis::Writes(row)) return kReadOnly;
-  const Cause cause = env_.try_steps && NeedsLog(row) ? Cause::kDeferred : Locate(row, args);
+  const Cause cause = NeedsLog(env_, row) ? Cause::kDeferred : Locate(row, args);
   // Below that level the script goes on, and keeps what it wrote.
   if (env_.level >= kMoveLevel && !stop_.undoes()) stop_.cause = cause;
   return cause == Cause::kNone ? std::string_view() : kNotHere;
@@ -259,6 +265,7 @@ absl::Status ScriptHost::Call(std::span<const std::string_view> args, resp::Vers
   }
   if (RunsInProxies(*command)) {
     PayForArguments(args, meter);
+    if (IsTime(*command)) return AnswerTime(writer);
     const uint64_t in_advance = StepsOfChannelPattern(env_, *command, args);
     if (in_advance > 0 && !meter.TrySpend(in_advance)) return absl::OkStatus();
     meter.TrySpend(AnswerProxyCommand(env_, *command, args, writer));
@@ -270,6 +277,33 @@ absl::Status ScriptHost::Call(std::span<const std::string_view> args, resp::Vers
   KDB_RETURN_IF_ERROR(ExecuteInLogTime(*command, args, meter, writer));
   if (stop_.cause == Cause::kFull && full_reply_.empty()) full_reply_ = reply->substr(begin);
   return absl::OkStatus();
+}
+
+absl::Status ScriptHost::AnswerTime(resp::ReplyWriter& reply) {
+  KDB_ASSIGN_OR_RETURN(const int64_t time_us,
+                       time_us_ ? absl::StatusOr<int64_t>(*time_us_) : NextScriptTime(env_));
+  time_us_ = time_us;
+  reply.Array(2);
+  reply.Bulk(std::to_string(time_us / 1'000'000));
+  reply.Bulk(std::to_string(time_us % 1'000'000));
+  return absl::OkStatus();
+}
+
+void ScriptHost::Log(int level, std::string_view text) {
+  const ScriptLog* log = env_.scripts->log();
+  if (log == nullptr || !log->Wants(level)) return;
+  if (logged_.lines.size() == ScriptLines::kMaxLines) {
+    ++logged_.dropped;
+    return;
+  }
+  logged_.lines.push_back({level, std::string(text.substr(0, ScriptLines::kMaxLineBytes))});
+}
+
+// A run that is repeated leaves its lines to the next one.
+void ScriptHost::WriteLog(const Stop& stop) const {
+  if (logged_.lines.empty()) return;
+  const bool fails_for_good = stop.cause == Cause::kError || stop.cause == Cause::kFull;
+  if (!stop.undoes() || (fails_for_good && !env_.try_steps)) env_.scripts->log()->Write(logged_);
 }
 
 absl::Status ScriptHost::ExecuteInLogTime(const redis::Command& command,
@@ -285,7 +319,7 @@ absl::Status ScriptHost::ExecuteInLogTime(const redis::Command& command,
 CommandCounts ScriptHost::Counts() const {
   if (env_.writer == nullptr) return {};
   const storage::Overlay::Meter& counted = env_.writer->meter();
-  return {.bytes_read = counted.bytes_read(),
+  return {.bytes_read = counted.bytes_read() - prices_.bytes_read_again(),
           .new_record_bytes = counted.memory() - counted.value_bytes(),
           .new_value_bytes = counted.value_bytes()};
 }
@@ -324,10 +358,12 @@ absl::Status ScriptHost::Execute(const redis::Command& command,
   env_.is_late.emplace(stop);
   absl::StatusOr<Stop> executed = Stop();
   env_.metered = true;
+  if (env_.level >= kParityLevel && prices_.prices_pages()) env_.prices = &prices_;
   const int64_t outer_work = std::exchange(env_.max_work, StepsLeft(meter));
   if (!nobody_waits) executed = exec::Execute(command, args, env_, reply);
   const bool out_of_steps = env_.usage.work > std::exchange(env_.max_work, outer_work);
   env_.metered = false;
+  env_.prices = nullptr;
   const Stop inner = executed.value_or(Stop());
   TakeStop(inner, meter);
   // Out of steps, the meter stops the script with its own error.

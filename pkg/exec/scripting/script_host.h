@@ -11,6 +11,7 @@
 #include "pkg/acl/user.h"
 #include "pkg/exec/executor.h"
 #include "pkg/exec/scripting/command_prices.h"
+#include "pkg/exec/scripting/script_log.h"
 #include "pkg/redis/databases.h"
 #include "pkg/script/session.h"
 
@@ -26,11 +27,13 @@ class ScriptHost final : public script::Host {
                     script::Meter& meter, std::string* reply) override;
   bool Knows(std::span<const std::string_view> args) const override;
   bool Permits(std::span<const std::string_view> args, script::Meter& meter) override;
-  void Log(int, std::string_view) override {}
+  void Log(int level, std::string_view text) override;
 
   // Call it when the script has ended. If it needed something that is not here, this replaces
   // its reply, which starts at `reply_begin`.
   Stop Finish(size_t reply_begin, resp::ReplyWriter& reply);
+  // Passes the script's lines to the server's log. `stop` says how the run has ended.
+  void WriteLog(const Stop& stop) const;
   // If the host has stopped the script: the steps until then. The meter says that all are used.
   std::optional<int64_t> steps_at_stop() const { return steps_at_stop_; }
 
@@ -58,6 +61,7 @@ class ScriptHost final : public script::Host {
   Cause LocateWalk(const redis::Command& command, redis::DatabaseSet whole);
   // Updates `*cause` for one more slot. Another group's slot outweighs one that is frozen.
   void NeedSlot(shard::Slot slot, bool key_is_locked, Cause* cause);
+  absl::Status AnswerTime(resp::ReplyWriter& reply);
   // Executes it with its absolute expiry time, if it has one, in log time.
   absl::Status ExecuteInLogTime(const redis::Command& command,
                                 std::span<const std::string_view> args, script::Meter& meter,
@@ -83,6 +87,8 @@ class ScriptHost final : public script::Host {
   std::string_view stopped_walk_;  // the name of a command on a whole database that Locate refused
   bool undeclared_ = false;        // it used a slot that its op does not name
   std::optional<int64_t> steps_at_stop_;
+  std::optional<int64_t> time_us_;  // from the first call of TIME
+  ScriptLines logged_;
 };
 
 }  // namespace kdb::exec

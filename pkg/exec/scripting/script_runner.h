@@ -23,6 +23,7 @@ class Interpreter;
 namespace kdb::exec {
 
 class PreparedScripts;  // prepared_scripts.h
+class ScriptLog;        // script_log.h
 
 // Thread-safe: apply and readers use the same. It keeps nothing that a result depends on.
 class ScriptRunner {
@@ -45,6 +46,11 @@ class ScriptRunner {
   PreparedScripts& prepared() { return *prepared_; }
   // Call it when the stored libraries change, or the whole state is replaced.
   void ForgetLibraries();
+
+  // For redis.log. Set it before any script runs. `log` outlives all runs.
+  void set_log(ScriptLog* log) { log_ = log; }
+  // Null: the lines go nowhere.
+  ScriptLog* log() const { return log_; }
 
   // The log time at which a script last called PUBSUB. The leader logs the subscribers for a while
   // after that.
@@ -86,6 +92,7 @@ class ScriptRunner {
 
   const script::Limits limits_;
   const std::unique_ptr<PreparedScripts> prepared_;
+  ScriptLog* log_ = nullptr;
   std::atomic<uint64_t> undeclared_ = 0;
   std::atomic<uint64_t> whole_database_ = 0;
   std::atomic<int64_t> subscribers_asked_ms_ = 0;

@@ -84,7 +84,7 @@ TEST_F(ScriptTest, RateLimiterSeesLogTime) {
   EXPECT_EQ(allowed(5), 0);
   shard_.set_now_ms(60'000 * 1001 + 30'000);
   EXPECT_EQ(allowed(15), 5);
-  EXPECT_EQ(Run(Eval("return redis.call('time')")), "*2\r\n$5\r\n60090\r\n$1\r\n0\r\n");
+  EXPECT_EQ(Run(Eval("return redis.call('time')")), "*2\r\n$5\r\n60090\r\n$2\r\n15\r\n");
 }
 
 // Replicas run other reads, restart at other times, and reuse interpreters differently.

@@ -5,6 +5,7 @@
 
 #include "pkg/base/mutant.h"
 #include "pkg/base/status.h"
+#include "pkg/exec/scripting/script_time.h"
 #include "pkg/kv/loans/locking.h"
 #include "pkg/kv/loans/outcome.h"
 #include "pkg/kv/loans/packer.h"
@@ -126,7 +127,7 @@ absl::StatusOr<std::string> Lender::LendSlots(const wire::LoanOp& op, const exec
   ledger.Lend(op.id, slots, now_ms(), overlay_);
   request.EndClaims();
   std::string hold;
-  wire::Parcel parcel = FirstParcel(op, &hold);
+  KDB_ASSIGN_OR_RETURN(wire::Parcel parcel, FirstParcel(op, &hold));
   for (const uint16_t slot : op.slots) parcel.slots.push_back(TotalsOf(state_.slots, slot));
   return AnswerWithRecords(overlay_, op, {}, std::move(parcel), max_bytes);
 }
@@ -154,7 +155,7 @@ absl::StatusOr<std::string> Lender::LendKeys(const wire::LoanOp& op, const shard
   const uint64_t generations = kGenerationsPerKey * granted.size();
   state_.system.rev += generations;
   std::string hold;
-  wire::Parcel parcel = FirstParcel(op, &hold);
+  KDB_ASSIGN_OR_RETURN(wire::Parcel parcel, FirstParcel(op, &hold));
   parcel.generations = generations;
   for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
     if (granted.slots()[slot]) parcel.slots.push_back(TotalsOf(state_.slots, slot));
@@ -162,7 +163,8 @@ absl::StatusOr<std::string> Lender::LendKeys(const wire::LoanOp& op, const shard
   return AnswerWithRecords(overlay_, op, granted, std::move(parcel), max_bytes, std::move(answer));
 }
 
-wire::Parcel Lender::FirstParcel(const wire::LoanOp& op, std::string* records) const {
+absl::StatusOr<wire::Parcel> Lender::FirstParcel(const wire::LoanOp& op,
+                                                 std::string* records) const {
   wire::Parcel parcel{.id = op.id,
                       .lender = gid_,
                       .level = RecordLevel(state_.system.apply_level),
@@ -170,6 +172,9 @@ wire::Parcel Lender::FirstParcel(const wire::LoanOp& op, std::string* records) c
                       .log_time_ms = now_ms(),
                       .no_room = op.no_room};
   if (op.home_level >= kClockLevel) parcel.right_from_ms = calendar_.right_from_ms();
+  if (std::min(op.home_level.value_or(0), state_.system.apply_level) >= kRisingTimeLevel) {
+    KDB_ASSIGN_OR_RETURN(parcel.script_time_us, exec::ReadScriptTime(overlay_));
+  }
   wire::ChangesBuilder hold;
   if (hold_.Holds(now_ms()) && !KDB_MUTANT(hold_is_not_lent)) {
     parcel.level = kHoldLevel;  // a home that knows no holds refuses it
@@ -189,6 +194,10 @@ absl::StatusOr<std::string> Lender::Return(const wire::LoanOp& op) {
     if (!outcome.ok() || outcome->id != op.id) return LoanAnswerOf(LoanCode::kMalformed);
     KDB_ASSIGN_OR_RETURN(const bool fits, StoreOutcome(*outcome, *loan, state_, overlay_));
     if (!fits) return LoanAnswerOf(LoanCode::kMalformed);
+    if (outcome->script_time_us && !KDB_MUTANT(return_drops_script_time)) {
+      KDB_RETURN_IF_ERROR(
+          exec::AdoptScriptTime(*outcome->script_time_us, calendar_.WallOf(now_ms()), overlay_));
+    }
   }
   state_.ledger.EndLoan(op.id, overlay_);
   return LoanAnswerOf(LoanCode::kDone);

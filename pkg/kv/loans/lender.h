@@ -20,7 +20,7 @@ class Lender {
   static constexpr size_t kMaxFetchedBytes = 2 << 20;
 
   // `state` and `overlay` outlive it. `hold` is the group's, after the batch's earlier ops.
-  // Only lends need the entry's `calendar`.
+  // `calendar` is the entry's.
   Lender(uint64_t gid, GroupState& state, const exec::ExpiryHold& hold, storage::Overlay& overlay,
          exec::LogCalendar calendar = {})
       : gid_(gid), state_(state), hold_(hold), overlay_(overlay), calendar_(calendar) {}
@@ -35,7 +35,7 @@ class Lender {
   absl::StatusOr<std::string> LendKeys(const wire::LoanOp& op, const shard::KeySet& keys,
                                        size_t max_bytes);
   // Returns the parcel of a lend, without its slots. It points into `records`.
-  wire::Parcel FirstParcel(const wire::LoanOp& op, std::string* records) const;
+  absl::StatusOr<wire::Parcel> FirstParcel(const wire::LoanOp& op, std::string* records) const;
   absl::StatusOr<std::string> Return(const wire::LoanOp& op);
   absl::StatusOr<std::string> Ask(const wire::LoanOp& op);
   int64_t now_ms() const { return state_.system.log_time_ms; }

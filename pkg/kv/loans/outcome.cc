@@ -58,6 +58,7 @@ absl::Status StoreChange(const wire::Change& change, const Loan& loan, storage::
 absl::StatusOr<bool> StoreOutcome(const wire::Outcome& outcome, const Loan& loan, GroupState& state,
                                   storage::Overlay& writer) {
   storage::SystemRecord& system = state.system;
+  if (outcome.script_time_us && system.apply_level < kRisingTimeLevel) return false;
   auto allowed = [&](const wire::Change& change) {
     return IsSound(change) &&
            (loan.slots[exec::SlotOfRecord(change.key)] || IsChangeOfKeys(change, loan.keys)) &&

@@ -17,6 +17,7 @@
 #include "pkg/exec/keyspace/database.h"
 #include "pkg/exec/outbox.h"
 #include "pkg/exec/scripting/script_runner.h"
+#include "pkg/exec/scripting/script_time.h"
 #include "pkg/kv/growth.h"
 #include "pkg/kv/loans/borrowed_reader.h"
 #include "pkg/kv/loans/home_locks.h"
@@ -106,8 +107,9 @@ class RunExecutor {
   bool LacksRoom(const wire::Op& op) const;
   uint64_t NewGeneration(shard::Slot slot);
   std::string Hold();
+  absl::Status AdoptScriptTimes();
   // Fills outcomes_.
-  LoanCode SortChanges();
+  LoanCode SortChanges(int64_t script_time_us);
   void KeepOwnChanges();
   std::string Commit(std::string_view results);
 
@@ -138,10 +140,12 @@ class RunExecutor {
   exec::SlotSet full_;                           // slots of lenders without room
   std::map<uint64_t, std::string> outcomes_;     // by lender
   std::map<uint64_t, Reserve> reserves_;         // by lender
+  std::map<uint64_t, int64_t> script_times_us_;  // by lender, of those that store one
 };
 
 absl::StatusOr<std::string> RunExecutor::Execute(wire::Batch& batch) {
   if (const LoanCode code = TakeParcels(); code != LoanCode::kDone) return RunAnswerOf(code);
+  KDB_RETURN_IF_ERROR(AdoptScriptTimes());
   const size_t messages = parts_.outbox.size();
   wire::BatchReplyBuilder results;
   const absl::Status status = RunOps(batch, results);
@@ -149,7 +153,11 @@ absl::StatusOr<std::string> RunExecutor::Execute(wire::Batch& batch) {
   const bool needs = reader_.missed() && !KDB_MUTANT(miss_commits);
   // Any other error comes from borrowed records that do not fit together.
   LoanCode code = status.ok() ? LoanCode::kDone : LoanCode::kMalformed;
-  if (!needs && status.ok()) code = hid_held_key_ ? LoanCode::kLevel : SortChanges();
+  int64_t script_time_us = 0;
+  if (!script_times_us_.empty()) {
+    KDB_ASSIGN_OR_RETURN(script_time_us, exec::ReadScriptTime(overlay_));
+  }
+  if (!needs && status.ok()) code = hid_held_key_ ? LoanCode::kLevel : SortChanges(script_time_us);
   if (!needs && code == LoanCode::kDone) return Commit(results.Finish());
   parts_.outbox.Rewind(KDB_MUTANT(needs_publishes) ? parts_.outbox.size() : messages);
   return needs ? Hold() : RunAnswerOf(code);
@@ -176,6 +184,7 @@ LoanCode RunExecutor::Unpack(std::string_view bytes) {
   const bool converts = entry_.level >= kClockLevel;
   if (parcel->right_from_ms && !converts) return LoanCode::kMalformed;
   if (parcel->listing && entry_.level < kOrderLevel) return LoanCode::kMalformed;
+  if (parcel->script_time_us && entry_.level < kRisingTimeLevel) return LoanCode::kMalformed;
   if (!parcel->slots.empty()) {
     if (const LoanCode code = TakeLoan(*parcel); code != LoanCode::kDone) return code;
   }
@@ -234,6 +243,7 @@ LoanCode RunExecutor::TakeLoan(const wire::Parcel& parcel) {
     full_[totals.slot] = parcel.no_room;
   }
   outcomes_.try_emplace(parcel.lender);
+  if (parcel.script_time_us) script_times_us_[parcel.lender] = *parcel.script_time_us;
   if (parcel.generations > parcel.rev) return LoanCode::kMalformed;
   if (parcel.generations) reserves_[parcel.lender] = {parcel.rev, *parcel.generations};
   return LoanCode::kDone;
@@ -374,7 +384,16 @@ std::string RunExecutor::Hold() {
   return wire::EncodeLoanMessage(answer);
 }
 
-LoanCode RunExecutor::SortChanges() {
+// A script here must read a later TIME than those that have used the borrowed keys before.
+absl::Status RunExecutor::AdoptScriptTimes() {
+  if (KDB_MUTANT(run_drops_script_time)) return absl::OkStatus();
+  for (const auto& [lender, time_us] : script_times_us_) {
+    KDB_RETURN_IF_ERROR(exec::AdoptScriptTime(time_us, entry_.calendar.WallOf(now_ms_), overlay_));
+  }
+  return absl::OkStatus();
+}
+
+LoanCode RunExecutor::SortChanges(int64_t script_time_us) {
   std::map<uint64_t, wire::ChangesBuilder> changes;
   bool allowed = true, readable = true;
   size_t bytes = 0;
@@ -399,6 +418,9 @@ LoanCode RunExecutor::SortChanges() {
                           .rev = rev_,
                           .log_time_ms = times_.TimeOfOutcome(lender, now_ms_),
                           .changes = records};
+    if (script_time_us > 0 && script_times_us_.contains(lender)) {
+      outcome.script_time_us = script_time_us;
+    }
     for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
       if (!IsLentBy(lender, slot)) continue;
       const wire::SlotTotals& before = borrowed_[slot]->totals;

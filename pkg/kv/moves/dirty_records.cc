@@ -6,9 +6,19 @@
 #include "pkg/exec/outbox.h"
 #include "pkg/exec/scripting/function_store.h"
 #include "pkg/exec/scripting/script_store.h"
+#include "pkg/exec/scripting/script_time.h"
 #include "pkg/kv/system_records.h"
 
 namespace kdb::kv {
+
+std::vector<std::string> SharedRecordKeys() {
+  return {exec::EventsKey(), exec::LibrarySetKey(), exec::HoldKey(), exec::ScriptTimeKey()};
+}
+
+bool IsSharedRecord(std::string_view key) {
+  static const std::vector<std::string> kKeys = SharedRecordKeys();
+  return std::ranges::find(kKeys, key) != kKeys.end();
+}
 
 DirtySlot DirtySlot::Replaced(shard::Slot slot) {
   if (slot == shard::kSystemSlot) {
@@ -115,11 +125,10 @@ DirtySize DirtyRecords::size() const {
 
 void DirtyRecords::NoteKeyLocked(std::string_view key, size_t value_bytes) {
   const shard::Slot slot = exec::SlotOfRecord(key);
-  const bool followed = slot < shard::kSlots
-                            ? slots_[slot]
-                            : key.starts_with(exec::ScriptStore::TextKeys().first) ||
-                                  key == exec::EventsKey() || key == exec::LibrarySetKey() ||
-                                  key == exec::HoldKey();
+  const bool followed =
+      slot < shard::kSlots
+          ? slots_[slot]
+          : key.starts_with(exec::ScriptStore::TextKeys().first) || IsSharedRecord(key);
   if (!followed) return;
   DirtySlot& dirty = dirty_[slot];
   if (dirty.all) return;

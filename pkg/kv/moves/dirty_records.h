@@ -13,6 +13,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "pkg/base/mutex.h"
 #include "pkg/exec/executor.h"
@@ -30,8 +31,13 @@ struct DirtySlot {
   bool all = false;                                 // every record; `keys` is empty then
   std::map<std::string, size_t, std::less<>> keys;  // with the size of each one's newest value
 };
-// Scripts, libraries, the key events setting and the hold on expiry are under shard::kSystemSlot.
+// Scripts and the shared records are under shard::kSystemSlot.
 using DirtySlots = std::map<shard::Slot, DirtySlot>;
+
+// These records belong to no slot, and go with each: the key events setting, the libraries, the
+// hold on expiry and the time of scripts. A move never deletes one.
+std::vector<std::string> SharedRecordKeys();
+bool IsSharedRecord(std::string_view key);
 
 // The memory of a noted key or range, beside its bytes.
 inline constexpr size_t kDirtyNodeBytes = 96;

@@ -11,6 +11,7 @@
 #include "pkg/exec/outbox.h"
 #include "pkg/exec/scripting/function_store.h"
 #include "pkg/exec/scripting/script_store.h"
+#include "pkg/exec/scripting/script_time.h"
 #include "pkg/kv/moves/move_step.h"
 #include "pkg/redis/table/internal_commands.h"
 
@@ -34,7 +35,8 @@ bool Accepts(const SlotRecord& record, const wire::Import& import) {
   return false;
 }
 
-// Scripts, libraries, the key events setting and the hold belong to no slot, and go with each.
+// Scripts, their time, libraries, the key events setting and the hold belong to no slot, and go
+// with each.
 bool IsShared(const wire::Change& change, uint32_t level) {
   const auto [first, end] = exec::ScriptStore::TextKeys();
   switch (change.kind) {
@@ -52,6 +54,9 @@ bool IsShared(const wire::Change& change, uint32_t level) {
       if (change.key == exec::HoldKey()) {
         return level >= kHoldLevel && exec::DecodeHold(change.value).has_value() &&
                (level >= kClockLevel || !NeedsClockLevel(change));
+      }
+      if (change.key == exec::ScriptTimeKey()) {
+        return level >= kRisingTimeLevel && exec::DecodeScriptTime(change.value).has_value();
       }
       return exec::ScriptStore::IsText(change.key, change.value);
   }
@@ -214,6 +219,10 @@ absl::Status Importer::PutShared(const wire::Change& change, const exec::SlotSet
     if (times_) hold = times_->crossing.Convert(hold);
     const bool adopts = !serves && hold.changed_ms >= env_.hold.changed_ms;
     if (adopts && !KDB_MUTANT(hold_stays_at_source)) StoreHold(hold, env_);
+  } else if (change.key == exec::ScriptTimeKey()) {
+    if (KDB_MUTANT(move_drops_script_time)) return absl::OkStatus();
+    return exec::AdoptScriptTime(exec::DecodeScriptTime(change.value).value(),
+                                 env_.calendar.WallOf(env_.now_ms), *env_.writer);
   } else if (change.key == exec::LibrarySetKey()) {
     return exec::AdoptLibraries(env_, change.value).status();
   } else if (change.kind == wire::Change::Kind::kPut) {

@@ -6,8 +6,6 @@
 #include "pkg/base/mutant.h"
 #include "pkg/base/status.h"
 #include "pkg/exec/keyspace/encoding.h"
-#include "pkg/exec/outbox.h"
-#include "pkg/exec/scripting/function_store.h"
 #include "pkg/kv/moves/slot_scan.h"
 
 namespace kdb::kv {
@@ -15,11 +13,6 @@ namespace {
 
 constexpr size_t kMostReservedBytes = 1 << 20;
 constexpr size_t kChangeFrameBytes = 16;  // the kind and the lengths
-
-bool IsNeverDeleted(std::string_view key) {
-  return exec::SlotOfRecord(key) == shard::kSystemSlot &&
-         (key == exec::EventsKey() || key == exec::LibrarySetKey() || key == exec::HoldKey());
-}
 
 }  // namespace
 
@@ -117,7 +110,7 @@ absl::StatusOr<bool> PassReader::ReadKey() {
   const wire::Change change = found ? wire::Change{.key = key, .value = value_}
                                     : wire::Change{.kind = wire::Change::Kind::kDelete, .key = key};
   const bool behind_cursor = scan_ != nullptr && exec::SlotOfRecord(key) == scan_->slot();
-  const bool skipped = (!found && IsNeverDeleted(key)) ||
+  const bool skipped = (!found && IsSharedRecord(key)) ||
                        (behind_cursor && KDB_MUTANT(change_behind_cursor_dropped));
   if (!skipped && !Add(change)) return false;
   if (behind_cursor) {
@@ -162,9 +155,7 @@ absl::Status PassReader::EndScan() {
   keys_ += scan->heads();
   if (scan->slot() == shard::kSystemSlot) {
     DirtySlot shared;
-    shared.keys.emplace(exec::EventsKey(), 0);
-    shared.keys.emplace(exec::LibrarySetKey(), 0);
-    shared.keys.emplace(exec::HoldKey(), 0);
+    for (const std::string& key : SharedRecordKeys()) shared.keys.emplace(key, 0);
     QueueChanges(std::move(shared));
   }
   return scan->Check();

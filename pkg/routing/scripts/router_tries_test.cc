@@ -167,5 +167,35 @@ TEST_F(RouterTriesTest, AGroupOfAnEarlierLevelGetsNoTry) {
   EXPECT_THAT(Commands(link().writes.at(0)), ElementsAre("eval s"));
 }
 
+TEST_F(RouterTriesTest, OnlyAReadWithAScriptMayBeDeferredToTheLog) {
+  SendAll({"eval_ro s 1 a", "fcall_ro f 1 a", "eval s 1 a", "get a"});
+  std::vector<bool> may_defer;
+  const wire::Batch batch = wire::DecodeBatch(link().reads.at(0).second).value();
+  for (const wire::Op& op : batch.ops) may_defer.push_back(op.may_defer);
+  EXPECT_THAT(may_defer, ElementsAre(true, true, false, false));
+}
+
+TEST_F(RouterTriesTest, ADeferredReadGoesThroughTheLogInItsOrder) {
+  const wire::Result deferred = CodeResult(wire::ResultCode::kDeferred);
+  Begin({.first = 0}, kRisingTimeLevel);
+  SendAll({"eval_ro s 1 a", "eval_ro t 1 a", "get a"});
+  AnswerRead(0, {deferred, deferred, zero_});
+  EXPECT_THAT(TakeReplies(), IsEmpty());
+  EXPECT_THAT(Commands(link().writes.at(0)), ElementsAre("eval_ro s", "eval_ro t"));
+  link().Executed(0);
+  Settle();
+  AnswerRead(1, {zero_});
+  EXPECT_THAT(TakeReplies(), ElementsAre("eval_ro s 1 a: +OK", "eval_ro t 1 a: +OK", "get a: :0"));
+}
+
+TEST_F(RouterTriesTest, ADeferredReadIsAReadAgainIfTheDisksAreFull) {
+  SendAll({"eval_ro s 1 a"});
+  AnswerRead(0, {CodeResult(wire::ResultCode::kDeferred)});
+  link().Refused(0, wire::BatchCode::kDiskFull);
+  Settle();
+  AnswerRead(1, {zero_});
+  EXPECT_THAT(TakeReplies(), ElementsAre("eval_ro s 1 a: :0"));
+}
+
 }  // namespace
 }  // namespace kdb::routing

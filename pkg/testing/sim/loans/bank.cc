@@ -35,6 +35,7 @@ Bank::Bank(World& world, Cluster& cluster)
   if (!world.scenario.has_bank()) return;
   for (const auto& proxy : cluster.proxies()) {
     clients_.push_back(std::make_unique<Porter>(world, *proxy, stock_));
+    clients_.push_back(std::make_unique<Timekeeper>(world, *proxy, times_));
     for (int i = 0; i < kTellersPerProxy; ++i) {
       clients_.push_back(std::make_unique<Teller>(
           world, *proxy, fmt::format("{}tell{}", proxy->name(), i), accounts_));

@@ -12,6 +12,7 @@
 #include "pkg/testing/sim/cluster.h"
 #include "pkg/testing/sim/loans/porter.h"
 #include "pkg/testing/sim/loans/teller.h"
+#include "pkg/testing/sim/loans/timekeeper.h"
 #include "pkg/testing/sim/restored_cluster.h"
 
 namespace kdb::sim {
@@ -56,6 +57,7 @@ class Bank {
   Cluster& cluster_;
   Accounts accounts_;
   Stock stock_;
+  TimeReadings times_;
   std::vector<std::unique_ptr<BankClient>> clients_;
   Words last_values_;  // of the accounts
 };

@@ -235,6 +235,17 @@ inline constexpr Mutant kMutants[] = {
      Finder::kCluster, 100, "not linearizable", "upgrades=0 quiet=0 pipeline=8"},
     {"script_reads_machine_clock", "a script's time is that of the machine that executes it",
      Finder::kCluster, 100, "another state than others"},
+    {"script_time_repeats", "the scripts of one millisecond read the same TIME", Finder::kCluster,
+     10, "TIME does not rise", kBank},
+    {"read_only_time_is_not_stored", "EVAL_RO reads a TIME that a later script reads again",
+     Finder::kCluster, 20, "TIME does not rise", kBank},
+    {"run_drops_script_time",
+     "a cross-shard script reads an earlier TIME than its lender has given", Finder::kKvTest, 1,
+     "RisingTimeTest.ARunFollowsItsLenders"},
+    {"return_drops_script_time", "a lender's TIME falls behind that of a cross-shard script",
+     Finder::kKvTest, 1, "RisingTimeTest.LendersFollowTheirRun"},
+    {"move_drops_script_time", "TIME goes back for the keys of a slot that has moved",
+     Finder::kKvTest, 1, "RisingTimeMoveTest.TheTargetFollowsTheSource"},
 
     // Moves.
     {"hand_over_before_seal", "slots are handed over before the target has all their records",
