@@ -1,6 +1,7 @@
 """Where our replies may differ from redis-server 7.0's, row by row, each with the reason.
 
 `agree(args, ours, theirs)` says whether two replies that are not the same bytes still are what the reason allows.
+For a difference that is `timed`, the first argument is the `Call` instead.
 """
 
 import collections
@@ -8,21 +9,42 @@ import collections
 from e2e.differential import dump
 from e2e.harness.redis_client import Reply
 
-CLOCK_SECONDS = 60  # of a machine that is busy; generated times are farther apart
+EXACT_US = 1_000_000  # docs/guarantees.md: absolute times "are exact to a second"
 
-Difference = collections.namedtuple("Difference", "rows reason agree")
+Difference = collections.namedtuple("Difference", "rows reason agree timed", defaults=[False])
+# A pipeline, as both servers got it: the wall time before and after, and the duration of the longest one so far.
+Call = collections.namedtuple("Call", "began_us ended_us longest_us")
 
 
-def same_time(per_second):
-    def agree(_, ours, theirs):
+def same_time(unit_us):
+    """One call has set the expiry and one reads it. Within each, the two servers may be as far apart as the call was long."""
+    def agree(call, ours, theirs):
         a, b = ours.integer(), theirs.integer()
-        return a is not None and b is not None and a >= 0 and b >= 0 and abs(a - b) <= CLOCK_SECONDS * per_second
+        if a is None or b is None or a < 0 or b < 0:
+            return False
+        return (abs(a - b) - 1) * unit_us <= 2 * call.longest_us + EXACT_US  # rounding adds one unit
 
     return agree
 
 
+def microseconds(time):
+    seconds, rest = (int(part.value) for part in time.value)
+    return seconds * 1_000_000 + rest
+
+
+def time_of_call(call, ours, _):
+    """The proxies share the test's clock, so this also makes TIME rise from each call to the next."""
+    return ours.kind == "*" and len(ours.value) == 2 and call.began_us <= microseconds(ours) <= call.ended_us
+
+
 def rounding_overflows(_, ours, theirs):
     return ours.integer() == 9223372036854776 and theirs.integer() is not None and theirs.integer() < 0
+
+
+def range_is_judged_first(_, ours, theirs):
+    """Redis 7.0 does not read the range of a missing key or of another type, nor the unit of a reversed range."""
+    unread = theirs.integer() in (0, -1) or (theirs.is_error() and theirs.value.startswith(b"WRONGTYPE"))
+    return unread and ours.is_error() and ours.value in (b"ERR syntax error", b"ERR value is not an integer or out of range")
 
 
 def same_kind(_, ours, theirs):
@@ -239,10 +261,11 @@ def any_integer(_, ours, theirs):
 
 
 DIFFERENCES = [
-    Difference(("ttl", "expiretime"), "the two clocks are not read at the same moment", same_time(1)),
-    Difference(("pttl", "pexpiretime"), "the two clocks are not read at the same moment", same_time(1000)),
+    Difference(("ttl", "expiretime"), "the two clocks are not read at the same moment", same_time(1_000_000), timed=True),
+    Difference(("pttl", "pexpiretime"), "the two clocks are not read at the same moment", same_time(1000), timed=True),
     Difference(("expiretime", "ttl"), "Redis overflows when it rounds an expiry within 500 ms of the largest integer",
                rounding_overflows),
+    Difference(("bitcount", "bitpos"), "Redis 7.4 judges the range before the key: the tests of pkg/exec", range_is_judged_first),
     Difference(("keys",), "the order of KEYS is unspecified", same_elements),
     Difference(("randomkey",), "RANDOMKEY is random", same_kind),
     Difference(("hrandfield", "srandmember", "zrandmember"), "the elements are random", same_size),
@@ -257,7 +280,7 @@ DIFFERENCES = [
     Difference(("memory|usage",), "each server has its own records", any_integer),
     Difference(("client|id",), "ids are each server's own", any_integer),
     Difference(("slowlog|len",), "different commands are slow on each server", any_integer),
-    Difference(("time",), "the two clocks are not read at the same moment", same_but(0, 1)),
+    Difference(("time",), "the two clocks are not read at the same moment", time_of_call, timed=True),
     Difference(("hello",), "we answer as Redis 7.4, and the client's id is each server's own", same_but(3, 7)),
     Difference(("client|info",), "addresses, ages and buffers are each connection's own; lib-name, lib-ver and flag T "
                "are of 7.2, and so is that RESET takes back NO-EVICT", same_client),
@@ -280,9 +303,9 @@ DIFFERENCES = [
 ]
 
 
-def explain(row, args, ours, theirs):
+def explain(row, args, ours, theirs, call):
     """The difference that allows these replies, or None."""
     for difference in DIFFERENCES:
-        if row in difference.rows and difference.agree(args, ours, theirs):
+        if row in difference.rows and difference.agree(call if difference.timed else args, ours, theirs):
             return difference
     return None

@@ -5,6 +5,7 @@ With --groups 3, neighbouring slots lie in different shard groups, and the keys 
 """
 
 import collections
+import time
 
 from e2e import harness
 from e2e.differential import differences
@@ -17,6 +18,7 @@ from e2e.harness.three_groups import three_groups
 PROXIES = 2
 MAX_FAILURES = 20
 INFO_TRIES = 10  # INFO waits half a second for the shard groups, and a busy machine may need longer
+TIMED_SCRIPTS = 100  # in one pipeline
 
 
 class Pair:
@@ -78,6 +80,7 @@ class Run:
         self.per_row = collections.Counter()
         self.per_reason = collections.Counter()
         self.failures = []
+        self.longest_us = 0
 
     def batch(self):
         """Rows and commands, QUIT only as the last."""
@@ -99,14 +102,22 @@ class Run:
             return inline_command(args)
         return command(*args)
 
+    def measure(self, pair, data, count):
+        began_us = time.time_ns() // 1000
+        replies = pair.run(data, count)
+        ended_us = time.time_ns() // 1000
+        self.longest_us = max(self.longest_us, ended_us - began_us)
+        return replies, differences.Call(began_us, ended_us, self.longest_us)
+
     def step(self):
         pair = self.random.choice(self.pairs)
         commands = self.batch()
         data = b"".join(self.encode(args) for _, args in commands)
-        for (row, args), (ours, theirs) in zip(commands, pair.run(data, len(commands))):
+        replies, call = self.measure(pair, data, len(commands))
+        for (row, args), (ours, theirs) in zip(commands, replies):
             self.per_row[row] += 1
             if ours != theirs:
-                self.judge(row, args, ours, theirs)
+                self.judge(row, args, ours, theirs, call)
         if commands[-1][0] == "quit":
             pair.reconnect()
         if any(row == "script|flush" for row, _ in commands):
@@ -126,8 +137,23 @@ class Run:
         if differences.keyspace_counts(decode(ours)) != differences.keyspace_counts(decode(theirs)):
             self.fail(args, ours, theirs)
 
-    def judge(self, row, args, ours, theirs):
-        difference = differences.explain(row, args, decode(ours), decode(theirs))
+    def check_time_in_scripts(self):
+        """Each run on a key reads a later TIME than the run before it: in pipelines, at both proxies, and with a second key."""
+        last_us = 0
+        for pair in self.pairs:
+            for name in (b"EVAL", b"EVAL_RO"):
+                calls = [[name, b"return redis.call('TIME')", *self.random.choice(([b"1", b"t:0"], [b"2", b"t:0", b"t:%d" % n]))]
+                         for n in range(TIMED_SCRIPTS)]
+                replies, call = self.measure(pair, b"".join(command(*args) for args in calls), len(calls))
+                for args, (ours, theirs) in zip(calls, replies):
+                    time_us = differences.microseconds(decode(ours))
+                    is_exact = call.began_us - differences.EXACT_US <= time_us <= call.ended_us + differences.EXACT_US
+                    if time_us <= last_us or not is_exact:
+                        return self.fail(args, ours, theirs)
+                    last_us = time_us
+
+    def judge(self, row, args, ours, theirs, call):
+        difference = differences.explain(row, args, decode(ours), decode(theirs), call)
         if difference is not None:
             self.per_reason[difference.reason] += 1
             return
@@ -158,11 +184,12 @@ def play(test, ports):
     with RedisServer(redis_7_0(), test.work / "redis", REFERENCE) as redis:
         run = Run(test, ports, redis.port)
         run.play(test.args.commands)
+        run.check_time_in_scripts()
     for reason, count in sorted(run.per_reason.items()):
         test.say(f"{count:6} differed: {reason}")
     rarest = min(run.per_row.values())
-    test.add(commands=sum(run.per_row.values()), rows=len(run.per_row), rarest_row=rarest,
-             differed=sum(run.per_reason.values()))
+    test.add(longest_call_ms=run.longest_us // 1000, commands=sum(run.per_row.values()), rows=len(run.per_row),
+             rarest_row=rarest, differed=sum(run.per_reason.values()))
     if run.failures:
         raise Failure(f"{len(run.failures)} replies were not Redis's, the first to {[a[:80] for a in run.failures[0][:12]]}")
 
