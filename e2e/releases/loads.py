@@ -59,6 +59,14 @@ def scripts(n: int) -> Step:
             (("FCALL", "count", 1, f"{MOVED}called"), integer(n))]
 
 
+def script_time(n: int) -> Step:
+    """TIME rises only after finalization, so the replies leave it out. Replicas must agree on the stored times."""
+    stamp = "local now = table.concat(redis.call('TIME'), '.') for _, key in ipairs(KEYS) do redis.call('RPUSH', key, now) end "
+    count = "return redis.call('TIME') and redis.call('LLEN', KEYS[1])"
+    return [(("EVAL", stamp + count, 1, f"{MOVED}times"), integer(n)), (("EVAL_RO", count, 1, f"{MOVED}times"), integer(n)),
+            (("EVAL", stamp + count, 2, f"{LOW}times", f"{HIGH}times"), integer(n))]
+
+
 def cross_shard(n: int) -> Step:
     both = "return redis.call('INCR', KEYS[1]) + redis.call('INCR', KEYS[2])"
     return [(("MULTI",), OK), *((("INCR", f"{tag}account"), QUEUED) for tag in TAGS), (("EXEC",), [integer(n)] * len(TAGS)),
@@ -75,4 +83,4 @@ def limits(n: int) -> Step:
             (("SELECT", QUEUE), OK), (("SET", "refused", n), b"-OOM")]
 
 
-LOADS: list[Load] = [strings, collections, streams, expiry, scripts, cross_shard, users, limits]
+LOADS: list[Load] = [strings, collections, streams, expiry, scripts, script_time, cross_shard, users, limits]
