@@ -92,6 +92,7 @@ absl::Status NoteDeletedHeads(const std::vector<wire::Change>& changes, const Sl
 absl::StatusOr<bool> StoreOutcome(const wire::Outcome& outcome, const Loan& loan, GroupState& state,
                                   storage::Overlay& writer) {
   storage::SystemRecord& system = state.system;
+  if (outcome.script_time_us && system.apply_level < kRisingTimeLevel) return false;
   auto allowed = [&](const wire::Change& change) {
     return IsSound(change) &&
            (loan.slots[exec::SlotOfRecord(change.key)] || IsChangeOfKeys(change, loan.keys)) &&
