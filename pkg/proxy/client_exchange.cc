@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <memory>
 #include <string>
+#include <utility>
 #include <variant>
 
 #include "pkg/base/coding.h"
@@ -171,9 +172,14 @@ void ClientExchange::OnRequest(std::string_view payload) {
     if (found != gatherings_.end()) found->second.echoed = true;
     return;
   }
-  if (std::ranges::find(seen_, std::pair(proxy, number)) != seen_.end()) return;
+  const bool sets_pause = request->verb >= ClientRequest::Verb::kPauseWrites;
+  const auto supersedes = [&](const SeenRequest& seen) {
+    return seen.proxy == proxy &&
+           (seen.number == number || (sets_pause && seen.sets_pause && seen.number > number));
+  };
+  if (std::ranges::any_of(seen_, supersedes)) return;
   if (seen_.size() == kRememberedRequests) seen_.pop_front();
-  seen_.emplace_back(proxy, number);
+  seen_.push_back({proxy, number, sets_pause});
   RunClientRequest(
       *request, parts_.clients, parts_.info.pause, parts_.clock,
       [this, proxy, number](const ClientAnswer& answer) { Answer(proxy, number, answer); });

@@ -15,7 +15,6 @@
 #include <map>
 #include <optional>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 #include "pkg/base/executor.h"
@@ -62,6 +61,12 @@ class ClientExchange final : public ClusterClients, public pubsub::Receiver {
     std::optional<uint64_t> asked = {};  // other proxies, once the broker has counted them
   };
 
+  struct SeenRequest {
+    uint64_t proxy;
+    uint64_t number;
+    bool sets_pause;  // it begins or ends a pause
+  };
+
   void Publish(std::string signal, std::string payload, uint64_t number);
   void Answer(uint64_t proxy, uint64_t number, const ClientAnswer& answer);
 
@@ -82,8 +87,8 @@ class ClientExchange final : public ClusterClients, public pubsub::Receiver {
   // Used on the executor only.
   uint64_t last_number_ = 0;
   std::map<uint64_t, Gathering> gatherings_;  // by number
-  // The proxies and numbers of the latest requests, because a signal may arrive twice.
-  std::deque<std::pair<uint64_t, uint64_t>> seen_;
+  // The latest requests, because a signal may arrive twice, or after a newer one.
+  std::deque<SeenRequest> seen_;
 };
 
 }  // namespace kdb::proxy

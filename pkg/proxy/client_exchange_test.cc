@@ -4,7 +4,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <functional>
 #include <set>
+#include <utility>
 
 #include "pkg/proxy/commands/local_fixture_test.h"
 #include "pkg/testing/manual.h"
@@ -65,6 +67,8 @@ class ClientExchangeTest : public ::testing::Test, pubsub::Uplink {
   std::optional<ClientAnswer> answer_;
   int copies_ = 1;  // of each signal; 0: no group has a leader
   int published_ = 0;
+  bool holds_next_ = false;     // the next signal waits at a group without a leader
+  std::function<void()> held_;  // delivers that signal
 
  private:
   void Subscribe(const pubsub::Ticket& ticket, pubsub::Changes changes) override {
@@ -73,6 +77,10 @@ class ClientExchangeTest : public ::testing::Test, pubsub::Uplink {
   }
   void Submit(const pubsub::Ticket& ticket, uint64_t, pubsubpb::Request request) override {
     ++published_;
+    if (std::exchange(holds_next_, false)) {
+      held_ = [this, ticket, request] { Submit(ticket, 0, request); };
+      return;
+    }
     if (copies_ == 0) return;
     const auto message = std::make_shared<const pubsubpb::Message>(request.publish());
     EXPECT_EQ(message->kind(), pubsubpb::SIGNAL);
@@ -155,6 +163,18 @@ TEST_F(ClientExchangeTest, APauseReportsALateProxy) {
   PassPatience();
   EXPECT_EQ(answer_.value().missing_proxies, 1);
   EXPECT_EQ(peers_[0].info.pause.At(clock_.Monotonic()), PauseScope::kAll);
+}
+
+TEST_F(ClientExchangeTest, ALatePauseDoesNotUndoItsEnd) {
+  holds_next_ = true;
+  Ask(Verb::kPauseAll, {}, std::chrono::seconds(600));
+  PassPatience();
+  Ask(Verb::kUnpause);
+  EXPECT_EQ(answer_.value().missing_proxies, 0);
+  held_();
+  executor_.RunReady();
+  for (const Peer& peer : peers_)
+    EXPECT_EQ(peer.info.pause.At(clock_.Monotonic()), PauseScope::kNothing);
 }
 
 TEST_F(ClientExchangeTest, AnIdWaitsOnlyForItsProxy) {

@@ -34,8 +34,9 @@ UsageMetrics::UsageMetrics(obs::Registry& registry, const CommandIndex& index)
           "Error replies sent to clients, including those for clients' mistakes")),
       hits_(registry.AddCounter("kdb_proxy_keyspace_hits_total",
                                 "Key lookups that found the key, as in INFO's keyspace_hits")),
-      misses_(registry.AddCounter("kdb_proxy_keyspace_misses_total",
-                                  "Key lookups that found no key, as in INFO's keyspace_misses")),
+      misses_(registry.AddCounter(
+          "kdb_proxy_keyspace_misses_total",
+          "Key lookups that found no key or no element, as in INFO's keyspace_misses")),
       commands_(index.size()) {
   for (const auto& [prefix, code] : kClusterErrors) {
     failed_[prefix] = &registry.AddCounter(

@@ -53,7 +53,7 @@ constexpr Command kClientSubcommands[] = {
     kConnection.Other("client|pause", -3)
         .Level(kMoveLevel)
         .Flags(kAdmin | kNoScript | kLoading | kStale)
-        .Doc("2.9.50", "timeout [WRITE | ALL]", "Holds back the commands of this proxy's clients"),
+        .Doc("2.9.50", "timeout [WRITE | ALL]", "Holds back the commands of all proxies' clients"),
     kConnection.Other("client|reply", 3)
         .Level(kFirstLevel)
         .Flags(kNoScript | kLoading | kStale)
