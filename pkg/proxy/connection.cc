@@ -210,6 +210,8 @@ bool Connection::MayRun() {
 }
 
 void Connection::RunWaiting() {
+  // Only the drain of a whole proxy would dismiss a command that blocks from now on.
+  if (ended_ && drain_reason_ != CloseReason::kDrain) return;
   if (!in_line() && session_.RunWaiting() && !closed_) CountInput(/*took_request=*/true);
 }
 

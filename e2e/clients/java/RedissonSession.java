@@ -178,10 +178,10 @@ public class RedissonSession {
     numbers();
     scriptsAndBatches();
     topics();
-    expiryListener();
     semaphores();
     client.getKeys().flushall();
     expect("keys after flushall", client.getKeys().count(), 0L);
+    expiryListener();  // its clean-up task creates keys from now on
   }
 
   public static void main(String[] ports) {

@@ -178,8 +178,12 @@ void ClientCache::NoteChanged(uint64_t number) { skipped_.erase(number); }
 
 void ClientCache::OnReply(uint64_t number, std::string_view reply) {
   if (script_reads_.erase(number) > 0) tracker_.EndScript();
-  // The write may yet happen, after the client has read the key again.
-  if (writer_ != 0 && reply.starts_with("-UNKNOWN")) writer_ = tracker_.NewWriter(member_);
+  // The write's notice may have been withheld already. The write may also yet happen, after the
+  // client has read the key again.
+  if (writer_ != 0 && reply.starts_with("-UNKNOWN")) {
+    writer_ = tracker_.NewWriter(member_);
+    Invalidate(redis::kAllKeys);
+  }
   EndSkip(number, reply);
   EndOwnChange(number, reply);
 }

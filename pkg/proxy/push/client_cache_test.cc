@@ -377,6 +377,7 @@ TEST_F(ClientCacheTest, NoLoopDoesNotWithholdAWriteOfUnknownOutcome) {
   const uint64_t own = client.Writer();
   client.Start("set a 1");
   client.Finish("-UNKNOWN\r\n");
+  EXPECT_EQ(client.Heard(), "[]");
   client.Run("get a");
   Change({"a"}, own);
   EXPECT_EQ(client.Heard(), "[a]");

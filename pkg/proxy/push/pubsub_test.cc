@@ -148,6 +148,15 @@ TEST_F(GapTest, ABlockedPopGetsNoReply) {
   EXPECT_EQ(client_.ReadAll(), "");
 }
 
+TEST_F(GapTest, APopBehindAWriteCannotHideTheGap) {
+  shard_.HoldWriteReplies(true);
+  client_.Send("SET k v\r\nBRPOP jobs 0\r\n");
+  shard_.AwaitKey("k");
+  LoseMessages();
+  shard_.HoldWriteReplies(false);
+  EXPECT_EQ(client_.ReadAll(), "+OK\r\n");
+}
+
 TEST_F(GapTest, AnOpenTransactionFinishesButNoLaterMessageOrCommandDoes) {
   Expect(client_, "WATCH k", "+OK\r\n");
   LoseMessages();
