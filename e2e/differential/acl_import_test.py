@@ -3,6 +3,7 @@
 import subprocess
 
 from e2e import harness
+from e2e.differential import page
 from e2e.harness.cluster import Cluster, Failure, wait_for
 from e2e.harness.redis_client import Client
 from e2e.harness.redis_server import RedisServer, redis_7_0, redis_7_4, redis_8, valkey_9
@@ -77,7 +78,7 @@ def compare(test, product, users, ours, source):
             requests = [("SELECT", database), *(("ACL", "DRYRUN", user, *call) for call in calls)]
             here, there = (client.pipeline(requests)[1:] for client in (ours, source))
             for call, mine, theirs in zip(calls, here, there):
-                if (mine == OK) != (theirs == OK) and not is_known_difference(product, user, call, mine == OK):
+                if (mine == OK) != (theirs == OK) and not page.listed("Stricter ACL rules", is_known_difference(product, user, call, mine == OK)):
                     differences.append(f"{user} in {database}: {' '.join(call)}: here {mine}, there {theirs}")
             test.add(verdicts=len(calls))
     if differences:

@@ -4,6 +4,7 @@ import re
 import shlex
 
 from e2e import harness
+from e2e.differential import page
 from e2e.harness.cluster import Cluster, Failure
 from e2e.harness.redis_client import Client
 from e2e.harness.redis_server import REFERENCE, RedisServer, redis_7_4
@@ -110,7 +111,7 @@ AUTH first
 ! ACL LOG
 ! ACL DELUSER app app nobody
 """
-VARYING = {b"age-seconds", b"client-info", b"timestamp-created", b"timestamp-last-updated"}
+VARYING = page.listed("Measurements", {b"age-seconds", b"client-info", b"timestamp-created", b"timestamp-last-updated"})
 
 
 def comparable(args, reply):

@@ -11,7 +11,8 @@ from e2e.harness.redis_client import Reply
 
 EXACT_US = 1_000_000  # docs/guarantees.md: absolute times "are exact to a second"
 
-Difference = collections.namedtuple("Difference", "rows reason agree timed", defaults=[False])
+# `title` names a row of docs/differences.md.
+Difference = collections.namedtuple("Difference", "title rows reason agree timed", defaults=[False])
 # A pipeline, as both servers got it: the wall time before and after, and the duration of the longest one so far.
 Call = collections.namedtuple("Call", "began_us ended_us longest_us")
 
@@ -276,45 +277,49 @@ def any_integer(_, ours, theirs):
 
 
 DIFFERENCES = [
-    Difference(("ttl", "expiretime"), "the two clocks are not read at the same moment", same_time(1_000_000), timed=True),
-    Difference(("pttl", "pexpiretime"), "the two clocks are not read at the same moment", same_time(1000), timed=True),
-    Difference(("expiretime", "ttl"), "Redis overflows when it rounds an expiry within 500 ms of the largest integer",
+    Difference("Two clocks", ("ttl", "expiretime"), "the two clocks are not read at the same moment", same_time(1_000_000), timed=True),
+    Difference("Two clocks", ("pttl", "pexpiretime"), "the two clocks are not read at the same moment", same_time(1000), timed=True),
+    Difference("Huge expiry times", ("expiretime", "ttl"), "Redis overflows when it rounds an expiry within 500 ms of the largest integer",
                rounding_overflows),
-    Difference(("bitcount", "bitpos"), "Redis 7.4 judges the range before the key: the tests of pkg/exec", range_is_judged_first),
-    Difference(("keys",), "the order of KEYS is unspecified", same_elements),
-    Difference(("randomkey",), "RANDOMKEY is random", same_kind),
-    Difference(("hrandfield", "srandmember", "zrandmember"), "the elements are random", same_size),
-    Difference(("sdiff", "sinter", "smembers", "spop", "sunion"), "the order of a set is unspecified", same_elements),
-    Difference(("sscan",), "the order of a set is unspecified", same_members),
-    Difference(("scan",), "cursors and pages are each server's own; scan_test.py covers whole walks", same_page),
-    Difference(("dump",), "Redis compresses what DUMP returns", same_value),
-    Difference(("object|encoding",), "an object of Redis remembers which commands made it", other_encoding),
-    Difference(("dump",), "we dump collections in the plain encodings", other_dump_encoding),
-    Difference(("object|encoding",), "Redis 7.2 changed the encodings of small collections", other_collection_encoding),
-    Difference(("object|refcount", "object|idletime"), "an object of Redis remembers which commands made and used it", any_integer),
-    Difference(("memory|usage",), "each server has its own records", any_integer),
-    Difference(("client|id",), "ids are each server's own", any_integer),
-    Difference(("slowlog|len",), "different commands are slow on each server", any_integer),
-    Difference(("time",), "the two clocks are not read at the same moment", time_of_call, timed=True),
-    Difference(("hello",), "we answer as Redis 7.4, and the client's id is each server's own", same_but(3, 7)),
-    Difference(("client|info",), "addresses, ages and buffers are each connection's own; lib-name, lib-ver and flag T "
+    Difference("Newer than Redis 7.0", ("bitcount", "bitpos"),
+               "Redis 7.4 judges the range before the key: the tests of pkg/exec", range_is_judged_first),
+    Difference("Unspecified order", ("keys",), "the order of KEYS is unspecified", same_elements),
+    Difference("Random picks", ("randomkey",), "RANDOMKEY is random", same_kind),
+    Difference("Random picks", ("hrandfield", "srandmember", "zrandmember"), "the elements are random", same_size),
+    Difference("Unspecified order", ("sdiff", "sinter", "smembers", "spop", "sunion"), "the order of a set is unspecified", same_elements),
+    Difference("Cursors", ("sscan",), "the order of a set is unspecified", same_members),
+    Difference("Cursors", ("scan",), "cursors and pages are each server's own; scan_test.py covers whole walks", same_page),
+    Difference("Encodings", ("dump",), "Redis compresses what DUMP returns", same_value),
+    Difference("Encodings", ("object|encoding",), "an object of Redis remembers which commands made it", other_encoding),
+    Difference("Encodings", ("dump",), "we dump collections in the plain encodings", other_dump_encoding),
+    Difference("Encodings", ("object|encoding",), "Redis 7.2 changed the encodings of small collections", other_collection_encoding),
+    Difference("Encodings", ("object|refcount",), "an object of Redis remembers which commands made it", any_integer),
+    Difference("Idle times", ("object|idletime",), "an object of Redis remembers when it was used", any_integer),
+    Difference("Encodings", ("memory|usage",), "each server has its own records", any_integer),
+    Difference("Connections", ("client|id",), "ids are each server's own", any_integer),
+    Difference("Measurements", ("slowlog|len",), "different commands are slow on each server", any_integer),
+    Difference("Two clocks", ("time",), "the two clocks are not read at the same moment", time_of_call, timed=True),
+    Difference("Connections", ("hello",), "we answer as Redis 7.4, and the client's id is each server's own", same_but(3, 7)),
+    Difference("Connections", ("client|info",), "addresses, ages and buffers are each connection's own; lib-name, lib-ver and flag T "
                "are of 7.2, and so is that RESET takes back NO-EVICT", same_client),
-    Difference(("client|list",), "the connections are each server's own; lib-name and lib-ver are of 7.2", same_client_fields),
-    Difference(("client|help", "command|help", "config|help", "memory|help", "object|help", "pubsub|help", "script|help",
+    Difference("Connections", ("client|list",),
+               "the connections are each server's own; lib-name and lib-ver are of 7.2", same_client_fields),
+    Difference("Self-description", ("client|help", "command|help", "config|help", "memory|help", "object|help", "pubsub|help", "script|help",
                 "latency|help", "slowlog|help", "module|help"),
                "the subcommands that we have, in our words", own_help),
-    Difference(("client|setinfo", "client|no-touch"), "of Redis 7.2: golden.txt", unknown_to_redis),
-    Difference(FIELD_EXPIRY, "of Redis 7.4: the tests of pkg/exec", unknown_to_redis),
-    Difference(NEWEST, "of Redis 8 or Valkey 9: newer_test.py", unknown_to_redis),
-    Difference(("shardgroup", "shardgroup|help", "shardgroup|join", "shardgroup|leave", "shardgroup|move", "shardgroup|query"),
+    Difference("Newer than Redis 7.0", ("client|setinfo", "client|no-touch"), "of Redis 7.2: golden.txt", unknown_to_redis),
+    Difference("Newer than Redis 7.0", FIELD_EXPIRY, "of Redis 7.4: the tests of pkg/exec", unknown_to_redis),
+    Difference("Newer than Redis 7.0", NEWEST, "of Redis 8 or Valkey 9: newer_test.py", unknown_to_redis),
+    Difference("More commands", ("shardgroup", "shardgroup|help", "shardgroup|join", "shardgroup|leave", "shardgroup|move", "shardgroup|query"),
                "our own: golden.txt", unknown_to_redis),
-    Difference(("command",), "we have other commands; those that both have are described alike", same_rows),
-    Difference(("command|info",), "we have other subcommands; those that both have are described alike", same_infos),
-    Difference(("command|list",), "we have other commands", known_names),
-    Difference(("command|count",), "we have other commands", any_integer),
-    Difference(("command|docs",), "the texts are our own, as the history of commands is Redis's", same_docs),
-    Difference(("config|get",), "we have fewer settings, by name and so called, however the pattern was written", same_settings),
-    Difference(("info",), "facts of another process, and counts of one proxy; all other values are compared", same_info),
+    Difference("Self-description", ("command",), "we have other commands; those that both have are described alike", same_rows),
+    Difference("Self-description", ("command|info",), "we have other subcommands; those that both have are described alike", same_infos),
+    Difference("Self-description", ("command|list",), "we have other commands", known_names),
+    Difference("Self-description", ("command|count",), "we have other commands", any_integer),
+    Difference("Self-description", ("command|docs",), "the texts are our own, as the history of commands is Redis's", same_docs),
+    Difference("Self-description", ("config|get",),
+               "we have fewer settings, by name and so called, however the pattern was written", same_settings),
+    Difference("Measurements", ("info",), "facts of another process, and counts of one proxy; all other values are compared", same_info),
 ]
 
 

@@ -1,6 +1,7 @@
 """HOTKEYS and CLUSTER SLOT-STATS against Redis 8: the same errors, fields and types. Measured numbers differ."""
 
 from e2e.clients import cluster_mode
+from e2e.differential import page
 from e2e.harness import run
 from e2e.harness.cluster import Cluster, free_ports, wait_for
 from e2e.harness.redis_client import Client
@@ -17,7 +18,7 @@ SESSION = (f"set {KEY} " + "v" * 5000, "hotkeys start metrics 1 cpu", "hotkeys r
 SLOT_STATS = ("slotsrange 0 2", "slotsrange 16383 16383", "slotsrange 1 0", "slotsrange 0 16384", "slotsrange x 1", "slotsrange 0", "a b",
               "orderby", "orderby x", "orderby key-count limit 0", "orderby key-count limit", "orderby key-count asc desc",
               "orderby key-count limit 1 limit 1", "orderby KEY-COUNT asc", "orderby memory-bytes limit 2 asc")
-MEASURED = (b"-us", b"-ms", b"bytes", b"-slots", b"-usec")  # the ends of fields' names
+MEASURED = page.listed("Measurements", (b"-us", b"-ms", b"bytes", b"-slots", b"-usec"))  # the ends of fields' names
 
 
 def comparable(reply, measured=False):

@@ -9,6 +9,7 @@ import contextlib
 import re
 
 from e2e import harness
+from e2e.differential import page
 from e2e.harness.cluster import SLOW_TICKS, Cluster, Failure
 from e2e.harness.redis_client import Client, command, decode
 from e2e.harness.redis_server import REFERENCE, RedisServer, redis_8, valkey_9
@@ -34,7 +35,7 @@ OF_REDIS = ("set $k $v ifdeq|ifdne $digest ?xx ?get", "set $k $v ifne $v", "dele
 OF_VALKEY = ("delifeq $k|$h $v", "msetex 2 $k $v $k $v ?nx|xx pxat $at", "hsetex $h nx|xx ?fnx|fxx fields 1 $f $v")
 RELAY = "local reply = redis.pcall(unpack(ARGV)) return type(reply) == 'table' and reply.err and 'an error' or reply"
 # With MAXLEN and ACKED, Redis stops at the end of one of its nodes.
-ONE_NODE = {"stream-node-max-entries": 0, "stream-node-max-bytes": 0}
+ONE_NODE = page.listed("Stream nodes", {"stream-node-max-entries": 0, "stream-node-max-bytes": 0})
 LAST_KEYS = key_in_each("last")
 
 
@@ -62,7 +63,7 @@ class Side:
 
 def by_key(events):
     """Events of different shard groups have no order."""
-    return sorted(((key, channel) for _, _, channel, key in events), key=lambda event: event[0])
+    return page.listed("The order of messages", sorted(((key, channel) for _, _, channel, key in events), key=lambda event: event[0]))
 
 
 class Comparison:

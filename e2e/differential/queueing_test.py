@@ -2,6 +2,7 @@
 the transaction runs. Each command is tried with every short count of arguments, on two shard groups."""
 
 from e2e import harness
+from e2e.differential import page
 from e2e.harness.cluster import Failure
 from e2e.harness.redis_client import Client, ErrorReply
 from e2e.harness.redis_server import REFERENCE, RedisServer, redis_7_4
@@ -11,9 +12,9 @@ MOST_ARGUMENTS = 7
 FILLERS = (("near", "1", "far"), ("2", "far", "near"))
 NOT_QUEUED = {"multi", "exec", "discard", "watch", "quit", "reset"}
 # In a transaction, these need all keys in one group.
-NOT_RUN = {"dbsize", "flushall", "flushdb", "keys", "randomkey", "scan", "swapdb", "function"}
+NOT_RUN = page.listed("Whole databases in a transaction", {"dbsize", "flushall", "flushdb", "keys", "randomkey", "scan", "swapdb", "function"})
 # With one argument these abort, as in Redis 7.0. Scripts see a command's arity, so it cannot change within an apply level.
-OLDER_ARITY = {("command", "getkeys"), ("command", "getkeysandflags")}
+OLDER_ARITY = page.listed("Arity of COMMAND GETKEYS", {("command", "getkeys"), ("command", "getkeysandflags")})
 
 
 def commands_of(client):
