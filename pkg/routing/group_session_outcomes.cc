@@ -227,7 +227,7 @@ void GroupSession::AbandonSession() {
     const bool doubtful =
         window_.batches().front()->doubtful_before() && !KDB_MUTANT(retry_in_new_session);
     for (OpPtr& op : window_.Take(window_.ack_below())) {
-      (doubtful && op->writes() ? unknown : again).push_back(std::move(op));
+      (doubtful && op->changes_keys() ? unknown : again).push_back(std::move(op));
     }
   }
   window_.Reset(0);

@@ -59,6 +59,7 @@ void Router::OnResult(OpPtr op, const wire::Result& result) {
       if (op->rides()) return ReadAgain(std::move(op));
       if (IsWide(*op) && ExceedsOpMemory(result)) {
         op->step = true;
+        live_.RenewDeadline(*op);  // nothing has run yet
         return places_.Keep(std::move(op), Place::kBehind);
       }
       [[fallthrough]];
@@ -131,7 +132,7 @@ void Router::OnFailed(OpPtr op, Reply reply) {
 }
 
 void Router::OnOutcomeUnknown(OpPtr op) {
-  if (!op->writes()) return ReadAgain(std::move(op));
+  if (!op->changes_keys()) return ReadAgain(std::move(op));
   const uint64_t gid = op->gid;
   const std::string text =
       IsAbandoned(gid) ? AbandonedText(gid, /*in_round=*/false) : ForgottenText(gid);
@@ -262,7 +263,7 @@ void Router::FailRound(ShardOp& op, Reply reply) {
   const bool past_limit = reply.kind == ReplyKind::kTooLarge || reply.kind == ReplyKind::kNoRound;
   const bool goes_direct = op.crossing == Crossing::kBurst ? reply.kind != ReplyKind::kUnknown
                                                            : op.splits() && past_limit;
-  if (reply.kind == ReplyKind::kUnknown && !op.writes()) {
+  if (reply.kind == ReplyKind::kUnknown && !op.changes_keys()) {
     reply = Reply::Error(ReplyKind::kTimeout, kLostReadText);
   }
   if (op.answered || !goes_direct) return live_.Finish(places_.Take(op), std::move(reply));

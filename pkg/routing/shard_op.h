@@ -224,7 +224,9 @@ struct ShardOp : Ticket {
   // The queue it is in.
   std::unique_ptr<ShardOp> next;
 
-  bool writes() const { return redis::Writes(*command) || needs_log; }
+  // Otherwise it is harmless to run the op again.
+  bool changes_keys() const { return redis::Writes(*command); }
+  bool writes() const { return changes_keys() || needs_log; }
   bool tries() const { return place == Place::kReading && writes(); }
   bool rides() const { return place == Place::kRiding; }
   bool is_probe() const { return command == &kSlotProbe; }

@@ -78,19 +78,20 @@ void LiveOps::Answer(ShardOp& op, Reply reply) {
   if (reply.kind == ReplyKind::kTimeout && op.crossing != Crossing::kInner) {
     parts_.metrics.timeouts.Increment();
   }
+  // Replies to later ops do not count, or a busy client's ops would queue for a dead group.
+  if (op.order != nullptr && !IsOutage(reply.kind) && op.order->Before(op) == nullptr) {
+    op.client->advanced_at = now;
+  }
   // The op may live on in a batch, but its claim ends when the client has the reply.
   const ReplyRoom::Claim claim = std::move(op.claim);
   if (op.answers_client() && op.client->gone) {
     if (op.call != nullptr) op.call->claim() = {};
     return;
   }
-  // Replies to later ops do not count, or a busy client's ops would queue for a dead group.
-  if (op.order != nullptr && !IsOutage(reply.kind) && op.order->Before(op) == nullptr) {
-    op.client->advanced_at = now;
-  }
   if (op.client && reply.kind == ReplyKind::kReply &&
       reply.bytes.size() > parts_.options.max_reply_bytes) {
-    reply = op.writes() ? Reply::Error(ReplyKind::kUnknown, kLargeWriteText) : kLargeReadReply;
+    reply =
+        op.changes_keys() ? Reply::Error(ReplyKind::kUnknown, kLargeWriteText) : kLargeReadReply;
   }
   if (op.call == nullptr) return op.done(std::move(reply));
   if (!op.call->End(op.part, std::move(reply))) return;
@@ -106,7 +107,7 @@ void LiveOps::Finish(OpPtr op, Reply reply) {
 
 void LiveOps::Drop(OpPtr op) {
   if (op->place != Place::kNew) parts_.places.Move(*op, Place::kNew);
-  if (op->refusals > 0 && !op->writes() && claims_ended_) claims_ended_(*op);
+  if (op->refusals > 0 && !op->changes_keys() && claims_ended_) claims_ended_(*op);
   if (!op->answered) Unload(*op);
   --ops_;
 }

@@ -59,7 +59,7 @@ Awaited AwaitedBy(const ShardOp& op, const SlotRoutes& routes, const Groups& gro
 Reply TimeoutReply(const ShardOp& op, const SlotRoutes& routes, const Groups& groups,
                    Clock::Duration deadline) {
   const std::string where = Whereabouts(op, op.gid);
-  if (op.writes() && (op.in_doubt || (op.batch != nullptr && op.batch->doubts > 0))) {
+  if (op.changes_keys() && (op.in_doubt || (op.batch != nullptr && op.batch->doubts > 0))) {
     return Reply::Error(ReplyKind::kUnknown, UnansweredText(where, deadline));
   }
   return Reply::Error(ReplyKind::kTimeout,

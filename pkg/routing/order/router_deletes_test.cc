@@ -201,6 +201,17 @@ TEST_F(RouterDeletes, ALongPipelineOutlastsTheDeadlineWhileItAdvances) {
   EXPECT_THAT(TakeReplies(), AllOf(SizeIs(300), Each(EndsWith(": :1"))));
 }
 
+TEST_F(RouterDeletes, ALongPipelineGoesOnAfterItsClientHasLeft) {
+  Start({.deadline = 1000 * kMs});
+  SendDeletes(0, 300);
+  router_->Forget(client_);
+  for (uint32_t n = 0; n < 300; ++n) {
+    RunFor(20 * kMs);
+    Execute(1 + n % 2);
+  }
+  EXPECT_EQ(RouterMetrics(metrics_).timeouts.Value(), 0);
+}
+
 TEST_F(RouterDeletes, ALongPipelineTimesOutOneDeadlineAfterItsLastAdvance) {
   Start({.deadline = 1000 * kMs});
   SendDeletes(0, 300);
