@@ -141,6 +141,7 @@ class Run:
         """Each run on a key reads a later TIME than the run before it: in pipelines, at both proxies, and with a second key."""
         last_us = 0
         for pair in self.pairs:
+            pair.run(command("SELECT", 0), 1)
             for name in (b"EVAL", b"EVAL_RO"):
                 calls = [[name, b"return redis.call('TIME')", *self.random.choice(([b"1", b"t:0"], [b"2", b"t:0", b"t:%d" % n]))]
                          for n in range(TIMED_SCRIPTS)]

@@ -135,11 +135,12 @@ class GroupReader {
   }
 
   // Callers take a short list of pending entries for the whole one. So the list ends early only
-  // where the op might fail at one of its limits.
+  // where the op might fail at one of its limits. In a script, the list grows severalfold in Lua.
   bool IsHalfSpent() const {
     const Environment& env = call_.env;
     const Work& work = call_.keys.work();
-    return call_.reply.size() - call_.reply_begin >= env.limits.max_reply_bytes / 2 ||
+    return env.metered ||
+           call_.reply.size() - call_.reply_begin >= env.limits.max_reply_bytes / 2 ||
            work.held() >= env.max_op_bytes / 2 || work.steps() >= env.max_work / 2;
   }
 

@@ -20,8 +20,9 @@ constexpr uint64_t kOtherBytesPerStep = 16;
 constexpr uint64_t kRecordBytesPer16Steps = 24;
 constexpr uint64_t kValueBytesPerStep = 8;
 constexpr uint64_t kDiscountOfKnownPages = 8;
-constexpr uint64_t kMostWorkOnKnownPages = 8000;   // the paths to both ends of a huge key
-constexpr size_t kMostKnownPages = 32'768;         // about 32 MiB, which the engine's caches hold
+constexpr uint64_t kMostWorkOnKnownPages = 8000;  // the paths to both ends of a huge key
+constexpr size_t kMostKnownPages = 32'768;
+constexpr size_t kMostKnownPageBytes = 32 << 20;   // the engine's caches hold that
 constexpr int64_t kStepsOfPageReadBefore = 120;    // it comes from the engine's caches
 constexpr int64_t kStepsOfPageChangedBefore = 20;  // it is in the batch's memory
 constexpr int64_t kKnownPageBytesPerStep = 64;
@@ -77,7 +78,10 @@ std::optional<int64_t> CommandPrices::UsePage(PageUse use, PagePool::Id page, si
   }
   const auto known = pages_.find(page);
   if (known == pages_.end()) {
-    if (pages_.size() < kMostKnownPages) pages_.emplace(page, use);
+    if (pages_.size() < kMostKnownPages && page_bytes_ + bytes <= kMostKnownPageBytes) {
+      pages_.emplace(page, use);
+      page_bytes_ += bytes;
+    }
     return std::nullopt;
   }
   const bool changed = known->second == PageUse::kChange;

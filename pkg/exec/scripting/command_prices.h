@@ -57,6 +57,7 @@ class CommandPrices {
   bool uses_known_pages_ = false;
   bool works_on_list_ = false;
   absl::flat_hash_map<PagePool::Id, PageUse> pages_;  // a change outweighs a read
+  size_t page_bytes_ = 0;                             // of those pages, at their first use
   uint64_t bytes_read_again_ = 0;
 };
 

@@ -99,6 +99,13 @@ TEST(CommandPrices, AScriptKnowsOnlyAsManyPagesAsTheCachesHold) {
   EXPECT_EQ(prices.UsePage(PageUse::kRead, {1, 40'000}, 0), std::nullopt);
 }
 
+TEST(CommandPrices, AScriptKnowsOnlyAsManyBytesAsTheCachesHold) {
+  CommandPrices prices;
+  for (uint64_t page = 1; page <= 33; ++page) prices.UsePage(PageUse::kRead, {1, page}, 1 << 20);
+  EXPECT_NE(prices.UsePage(PageUse::kRead, {1, 32}, 1 << 20), std::nullopt);
+  EXPECT_EQ(prices.UsePage(PageUse::kRead, {1, 33}, 1 << 20), std::nullopt);
+}
+
 // Redisson's tryAdd does this, and its tests give it 200,000 members: 1,000 steps for each.
 TEST(CommandPrices, AScriptCanCheckAndAddManyMembers) {
   TestShard shard(storage::NewMemoryEngine());
