@@ -168,6 +168,45 @@ def no_pipeline_passes(scene: Scene) -> None:
             expect(f"the waiter beside {text}", waiter.reply(), [key.encode(), b"x"])
 
 
+def await_registered(scene: Scene, proxy: int) -> None:
+    """The leaders confirm a new subscription after the keys of the proxy's blocked clients."""
+    scene.connect(proxy).run("SUBSCRIBE", f"fence:{time.monotonic_ns()}")
+
+
+def short_lived_pushes(scene: Scene) -> None:
+    """No pop can follow these pushes, because they are in a script or come through another proxy."""
+    script = "EVAL redis.call('rpush',KEYS[1],'x','y') 1 K"
+    for proxy, push in ((0, "RPUSH K x y"), (0, script), (1, script)):
+        for case, (take, reply) in enumerate((("DEL K", b":0"), ("LPOP K", None), ("PEXPIRE K 1", b":0"), ("LTRIM K 1 0", OK),
+                                              ("MULTI; RPOP K; EXEC", [None]), ("EVAL return(redis.call('del',KEYS[1])) 1 K", b":0"))):
+            key = f"brief:{proxy}:{len(push)}:{case}"
+            waiters = [scene.block(f"BLPOP {key} 0") for _ in range(2)]
+            await_registered(scene, 1)
+            commands = [[key if word == "K" else word for word in words] for words in split_lines(f"{push}; {take}")]
+            expect(f"{take} after {push}", scene.clients[proxy].pipeline(commands)[-1], reply)
+            expect(f"the waiters beside {take}", sorted(waiter.reply()[1] for waiter in waiters), [b"x", b"y"])
+
+
+def stalled_waiter(scene: Scene) -> None:
+    """A proxy that does not pop delays one command for a moment, and fails none."""
+    def passed() -> float:
+        return sum(scene.cluster.metric(member["name"], "kdb_shard_blocked_clients_passed_total") or 0
+                   for member in scene.cluster.members(2))
+
+    keys = [f"{{far}}stalled:{n}" for n in range(30)]
+    waiter, before = scene.block(f"BLPOP {' '.join(keys)} 0"), passed()
+    await_registered(scene, 1)
+    scene.cluster.signal(["proxy-1"], signal.SIGSTOP)
+    try:
+        replies = scene.client.pipeline([words for key in keys for words in (("RPUSH", key, "x"), ("DEL", key))])
+    finally:
+        scene.cluster.signal(["proxy-1"], signal.SIGCONT)
+    expect("pushes and deletes beside a stalled proxy", replies, [b":1"] * 2 * len(keys))
+    expect("the commands that waited in vain", passed() - before, 1)
+    scene.client.check(f"RPUSH {keys[0]} y", b":1")
+    expect("the waiter afterwards", waiter.reply(), [keys[0].encode(), b"y"])
+
+
 def pushes_that_leave_nothing(scene: Scene) -> None:
     producer, waiter = scene.clients[1], scene.block("BRPOPLPUSH vain vain:to 0")
     for text in ("LPUSHX vain a", "MULTI; LPUSH vain a; DEL vain; EXEC", "WATCH w; SET w 1; MULTI; LPUSH vain a; EXEC"):
@@ -271,6 +310,42 @@ def put_back_expiry(scene):
     expect("it has a time to live", int(scene.client.run("TTL", "{far}expiring")[1:]) > 0, True)
 
 
+def flush_between_pop_and_put_back(scene: Scene, database: int) -> bool:
+    """The pop runs while its proxy is stopped. Returns False if an election has kept the pop from running."""
+    def put_backs() -> float:
+        return scene.cluster.metric("proxy-1", "kdb_proxy_put_back_total")
+
+    members = [member["name"] for member in scene.cluster.members(2)]
+    key = f"{{far}}flushed:{time.monotonic_ns()}"
+    scene.client.check(f"RPUSH {key} a", b":1")
+    scene.await_tries(1)
+    waiter, flusher, before = scene.connect(1), scene.connect(0, database), put_backs()
+    try:
+        scene.cluster.signal(members, signal.SIGSTOP)
+        waiter.send(command("BLPOP", key, 0))
+        scene.await_blocked(1, 1)
+        waiter.close()
+        scene.await_blocked(1, 0)
+        scene.cluster.signal(["proxy-1"], signal.SIGSTOP)
+        scene.cluster.signal(members, signal.SIGCONT)
+        try:
+            wait_for("the pop", lambda: scene.client.run("LLEN", key) == b":0", 3)
+        except Failure:
+            return False
+        flusher.check("FLUSHDB", OK)
+    finally:
+        scene.cluster.signal([*members, "proxy-1"], signal.SIGCONT)
+    wait_for("the put-back", lambda: put_backs() > before, 30)
+    scene.client.check(f"LLEN {key}", b":0" if database == 0 else b":1")
+    return True
+
+
+def put_back_after_flush(scene: Scene) -> None:
+    """A flush of its database voids a put-back, and one of another database does not."""
+    for database in (1, 0):
+        expect("a pop in five attempts", any(flush_between_pop_and_put_back(scene, database) for _ in range(5)), True)
+
+
 def await_quiet_logs(cluster):
     def commits():
         return [cluster.leader(gid)["commit"] for gid in (1, 2)]
@@ -361,8 +436,9 @@ def blocking(test):
     _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
     with two_groups(test) as cluster:
-        scenes = (wake_up, oldest_first, shared_by_proxies, one_entry_per_job, no_pipeline_passes, pushes_that_leave_nothing, timeouts,
-                  several_groups, unblock, clients_of_other_proxy, departures, put_back_expiry, killed_leader, moved_slot, crowd, drain)
+        scenes = (wake_up, oldest_first, shared_by_proxies, one_entry_per_job, no_pipeline_passes, short_lived_pushes, stalled_waiter,
+                  pushes_that_leave_nothing, timeouts, several_groups, unblock, clients_of_other_proxy, departures, put_back_expiry,
+                  put_back_after_flush, killed_leader, moved_slot, crowd, drain)
         play_all(test, [lambda scene=scene: play(scene) for scene in scenes])
 
 

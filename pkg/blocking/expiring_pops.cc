@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "pkg/redis/table/internal_commands.h"
 #include "pkg/shard/database.h"
 
 namespace kdb::blocking {
@@ -19,8 +20,9 @@ constexpr char kUndoScript[] =
 // Lua's unpack fails at about 8,000 values.
 constexpr size_t kMostUnpacked = 4000;
 
-routing::QueuedCommand QueuedFor(const Request& request, const std::vector<std::string>& args) {
-  routing::QueuedCommand queued{redis::FindCommand(args[0]), {}, request.mode().database};
+routing::QueuedCommand QueuedFor(const Request& request, const redis::Command& command,
+                                 const std::vector<std::string>& args) {
+  routing::QueuedCommand queued{&command, {}, request.mode().database};
   for (const std::string& arg : args) queued.args.Add(arg);
   return queued;
 }
@@ -34,11 +36,8 @@ int64_t TakeNumberLine(std::string_view& bytes) {
   return number.value_or(-1);
 }
 
-}  // namespace
-
 bool ReadsExpiry(const Request& request, size_t first, size_t last) {
-  if (!redis::PopsKeysApart(request.command())) return false;
-  if (first == last || last - first > kMaxExpiryReads) return false;
+  if (last - first > kMaxExpiryReads) return false;
   auto slot = [&](size_t key) { return shard::SlotOf(request.key(key), request.mode().database); };
   for (size_t key = first + 1; key < last; ++key) {
     if (slot(key) != slot(first)) return false;
@@ -46,32 +45,51 @@ bool ReadsExpiry(const Request& request, size_t first, size_t last) {
   return true;
 }
 
-std::vector<routing::QueuedCommand> PopWithExpiry(const Request& request, size_t first,
-                                                  size_t last) {
+}  // namespace
+
+// LMPOP and ZMPOP of several slots may run across groups, and must fail there under their own name.
+bool ReadsFacts(const Request& request, size_t first, size_t last) {
+  if (!redis::PopsKeysApart(request.command()) || first == last) return false;
+  return request.command().timeout_at != 0 || ReadsExpiry(request, first, last);
+}
+
+std::vector<routing::QueuedCommand> PopWithFacts(const Request& request, size_t first,
+                                                 size_t last) {
+  const size_t expiries = ReadsExpiry(request, first, last) ? last - first : 0;
   std::vector<routing::QueuedCommand> commands;
-  commands.reserve(last - first + 1);
-  for (size_t key = first; key < last; ++key) {
-    commands.push_back(QueuedFor(request, {"pttl", std::string(request.key(key))}));
-  }
-  commands.push_back(QueuedFor(request, request.Cut(first, last)));
+  commands.reserve(expiries + 2);
+  auto read = [&](const redis::Command& command, size_t key) {
+    commands.push_back(
+        QueuedFor(request, command, {std::string(command.name), std::string(request.key(key))}));
+  };
+  for (size_t i = 0; i < expiries; ++i) read(*redis::FindCommand("pttl"), first + i);
+  commands.push_back(QueuedFor(request, request.command(), request.Cut(first, last)));
+  read(redis::kKdbWatch, first);
   return commands;
 }
 
 // The pop takes from the first key that exists. PTTL is -2 for a missing key, and -1 without a
-// time.
-std::optional<std::chrono::milliseconds> TakeExpiry(size_t keys, std::string& reply) {
-  if (!reply.starts_with('*')) return std::nullopt;  // nothing ran
+// time. After a pop the first key is missing or just written, so its version is the group's rev.
+PopFacts TakeFacts(std::string& reply) {
+  constexpr std::string_view kVersions = "*1\r\n";
+  const size_t versions_at = reply.rfind(kVersions);
+  if (!reply.starts_with('*') || versions_at == reply.npos) return {};  // nothing ran
+  std::string_view version = std::string_view(reply).substr(versions_at + kVersions.size());
+  PopFacts facts;
+  facts.rev = static_cast<uint64_t>(std::max<int64_t>(TakeNumberLine(version), 0)) / 2;
+  reply.resize(versions_at);
+
   constexpr int64_t kMissing = -2;
   std::string_view rest = reply;
-  TakeNumberLine(rest);  // the array's length
   int64_t left_ms = kMissing;
-  for (size_t i = 0; i < keys; ++i) {
+  for (int64_t commands = TakeNumberLine(rest); commands > 2; --commands) {
     const int64_t pttl = TakeNumberLine(rest);
     if (left_ms == kMissing) left_ms = pttl;
   }
   reply.erase(0, reply.size() - rest.size());
-  if (left_ms < 0) return std::nullopt;
-  return std::min(std::chrono::milliseconds(left_ms), kLongestExpiry);
+  if (left_ms >= 0)
+    facts.time_to_live = std::min(std::chrono::milliseconds(left_ms), kLongestExpiry);
+  return facts;
 }
 
 std::vector<std::string> UndoWithExpiry(std::vector<std::string> undo,

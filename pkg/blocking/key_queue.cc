@@ -245,6 +245,11 @@ void KeyQueue::TakeTurns(Clock::Duration now, ClientTest begins_stalled, Plan& p
   }
 }
 
+bool KeyQueue::HasBlockedClient() const {
+  return std::ranges::any_of(entries_,
+                             [](const Entry& entry) { return entry.client->found_empty; });
+}
+
 KeyQueue::Clients KeyQueue::Untried() const {
   Clients untried;
   if (!has_untried_) return untried;

@@ -121,6 +121,8 @@ class KeyQueue {
   Kind kind() const { return kind_; }
   size_t size() const { return entries_.size(); }
   const Contender& youngest() const { return *entries_.back().client; }
+  // Whether a try of some client has found the key empty.
+  bool HasBlockedClient() const;
   size_t sleepers() const { return sleepers_; }
   bool may_have_elements() const { return ready_ || forecast_.busy(); }
   bool rechecks() const { return recheck_at_ != kNever; }

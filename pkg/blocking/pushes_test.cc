@@ -139,7 +139,7 @@ TEST_F(PushesTest, ThePopOutlastsItsClientAndItsTimeout) {
   Pass(std::chrono::seconds(2));
   for (const char* reply : {kJob, kJob, "-UNKNOWN\r\n"}) Answer(reply);
   EXPECT_THAT(replies_, ElementsAre(Pair(2, kJob), Pair(3, "-UNKNOWN\r\n")));
-  EXPECT_THAT(Sent(), ElementsAre("lpush q job"));
+  EXPECT_THAT(Sent(), ElementsAre("kdb.unpop 0 -1 lpush q job"));
 }
 
 TEST_F(PushesTest, ADrainPutsBackThePopOfAClientThatHasLeft) {
@@ -148,7 +148,7 @@ TEST_F(PushesTest, ADrainPutsBackThePopOfAClientThatHasLeft) {
   waiters_.Cancel(1);
   waiters_.Drain({});
   Answer(kJob);
-  EXPECT_THAT(Sent(), ElementsAre("lpush q job"));
+  EXPECT_THAT(Sent(), ElementsAre("kdb.unpop 0 -1 lpush q job"));
 }
 
 TEST_F(PushesTest, AProxyWithoutRivalsReportsAKeyOnlyOnce) {

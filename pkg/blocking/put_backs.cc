@@ -1,18 +1,40 @@
 #include "pkg/blocking/put_backs.h"
 
 #include <algorithm>
-#include <chrono>
 #include <optional>
 #include <utility>
 
+#include "absl/strings/escaping.h"
+#include "pkg/base/mutant.h"
 #include "pkg/blocking/expiring_pops.h"
 #include "pkg/redis/table/limit_rows.h"
 
 namespace kdb::blocking {
+namespace {
 
-PutBacks::PutBacks(Shards& shards, const Clock& clock, obs::Registry& metrics)
+constexpr size_t kLoggedKeyBytes = 100;
+constexpr std::string_view kProxyStops = "the proxy is stopping";
+
+size_t BytesOfWords(const std::vector<std::string>& words) {
+  size_t bytes = 0;
+  for (const std::string& word : words) bytes += sizeof(std::string) + word.size();
+  return bytes;
+}
+
+// Nothing was executed, and the cause can pass.
+bool MaySucceedLater(routing::ReplyKind kind) {
+  if (kind == routing::ReplyKind::kTimeout) return !KDB_MUTANT(put_back_gives_up);
+  return kind == routing::ReplyKind::kAbandoned || kind == routing::ReplyKind::kDiskFull;
+}
+
+}  // namespace
+
+PutBacks::PutBacks(Shards& shards, Executor& executor, const Clock& clock, obs::Registry& metrics,
+                   obs::Logger logger)
     : shards_(shards),
+      executor_(executor),
       clock_(clock),
+      logger_(std::move(logger)),
       done_(metrics.AddCounter("kdb_proxy_put_back_total",
                                "Pops that were undone because their client had left")),
       failed_(metrics.AddCounter(
@@ -20,39 +42,81 @@ PutBacks::PutBacks(Shards& shards, const Clock& clock, obs::Registry& metrics)
           "Pops that could not be undone after their client had left; their elements may be lost")),
       self_(std::make_shared<PutBacks*>(this)) {}
 
-// A limit can refuse a plain push, or delay it past its deadline. Database 0 has no limit.
-void PutBacks::Send(const Request& request, std::string_view reply) {
-  std::vector<std::string> args = request.Undo(reply);
-  if (args.empty() || *self_ == nullptr) return;
-  std::vector<std::string> put_back = {std::string(redis::kKdbPutBack.name), "-1"};
-  put_back.insert(put_back.end(), args.begin(), args.end());
-  if (const std::optional<Clock::Duration> expiry = request.expiry()) {
-    const auto left = std::chrono::ceil<std::chrono::milliseconds>(*expiry - clock_.Monotonic());
-    put_back[1] = std::to_string(std::max<int64_t>(left.count(), 0));
-    args = UndoWithExpiry(std::move(args), left);
+void PutBacks::Send(std::shared_ptr<const Request> request, std::string_view reply) {
+  if (reply.starts_with("-UNKNOWN") && redis::PopsKeysApart(request->command()) &&
+      request->keys() > 0) {
+    return NoteLoss(*request, request->key(0), "the outcome of the pop is unknown");
   }
-  const routing::ClientMode mode = request.mode();
-  if (mode.database == 0) return Submit(*redis::FindCommand(args[0]), args, mode, {});
-  Submit(redis::kKdbPutBack, put_back, {resp::Version::kResp2, mode.database}, std::move(args));
+  std::vector<std::string> undo = request->Undo(reply);
+  if (undo.empty()) return;
+  if (*self_ == nullptr) return NoteLoss(*request, undo[1], kProxyStops);
+  bytes_ += BytesOfWords(undo);
+  pending_.emplace(++last_id_, Pending{std::move(request), std::move(undo)});
+  Submit(last_id_, Form::kUnpop);
 }
 
-void PutBacks::Submit(const redis::Command& command, const std::vector<std::string>& args,
-                      routing::ClientMode mode, std::vector<std::string> if_older) {
+void PutBacks::Stop() {
+  *self_ = nullptr;
+  for (const auto& [id, pending] : std::exchange(pending_, {})) {
+    NoteLoss(*pending.request, pending.undo[1], kProxyStops);
+  }
+}
+
+std::vector<std::string> PutBacks::CommandOf(const Pending& pending, Form form) const {
+  std::optional<std::chrono::milliseconds> left;
+  if (const std::optional<Clock::Duration> expiry = pending.request->expiry()) {
+    left = std::chrono::ceil<std::chrono::milliseconds>(
+        std::max(*expiry - clock_.Monotonic(), Clock::Duration::zero()));
+  }
+  if (form == Form::kPlain) return left ? UndoWithExpiry(pending.undo, *left) : pending.undo;
+  std::vector<std::string> args = {std::string(redis::kKdbPutBack.name)};
+  if (form == Form::kUnpop) {
+    args = {std::string(redis::kKdbUnpop.name), std::to_string(pending.request->popped_at_rev())};
+  }
+  args.push_back(std::to_string(left ? left->count() : -1));
+  args.insert(args.end(), pending.undo.begin(), pending.undo.end());
+  return args;
+}
+
+void PutBacks::Submit(uint64_t id, Form form) {
+  const Pending& pending = pending_.at(id);
+  const std::vector<std::string> args = CommandOf(pending, form);
+  const redis::Command& command = form == Form::kUnpop     ? redis::kKdbUnpop
+                                  : form == Form::kPutBack ? redis::kKdbPutBack
+                                                           : *redis::FindCommand(args[0]);
   auto order = std::make_unique<routing::ClientHandle>();
   routing::ClientHandle& client = *order;
-  auto done = [self = self_, order = std::move(order), database = mode.database,
-               if_older = std::move(if_older)](const routing::Reply& reply) {
-    if (*self == nullptr) return;
-    // Both replies prove that nothing ran, so the second push cannot double the element.
-    const bool older = reply.kind == routing::ReplyKind::kNeedsUpgrade ||
-                       reply.bytes.starts_with("-ERR unknown command");
-    if (older && !if_older.empty()) {
-      return (*self)->Submit(*redis::FindCommand(if_older[0]), if_older,
-                             {resp::Version::kResp2, database}, {});
-    }
-    (reply.is_error() ? (*self)->failed_ : (*self)->done_).Increment();
-  };
-  shards_.Submit(command, Views(args), mode, client, std::move(done));
+  shards_.Submit(command, Views(args), {resp::Version::kResp2, pending.request->mode().database},
+                 client,
+                 [self = self_, order = std::move(order), id, form](const routing::Reply& reply) {
+                   if (*self != nullptr) (*self)->OnReply(id, form, reply);
+                 });
+}
+
+// It is sent again only after a reply that proves that nothing ran, so no element is doubled.
+void PutBacks::OnReply(uint64_t id, Form form, const routing::Reply& reply) {
+  const bool older = reply.kind == routing::ReplyKind::kNeedsUpgrade ||
+                     reply.bytes.starts_with("-ERR unknown command");
+  if (older && form != Form::kPlain) {
+    return Submit(id, form == Form::kUnpop ? Form::kPutBack : Form::kPlain);
+  }
+  if (MaySucceedLater(reply.kind) && bytes_ <= kMaxPutBackBytes) {
+    return executor_.PostAfter(kPutBackPause, [self = self_, id] {
+      if (*self != nullptr) (*self)->Submit(id, Form::kUnpop);
+    });
+  }
+  const Pending ended = std::move(pending_.extract(id).mapped());
+  bytes_ -= BytesOfWords(ended.undo);
+  if (reply.is_error()) return NoteLoss(*ended.request, ended.undo[1], reply.error_text());
+  done_.Increment();
+}
+
+void PutBacks::NoteLoss(const Request& request, std::string_view key, std::string_view why) {
+  failed_.Increment();
+  logger_->warn(
+      "the client of a {} has left, and elements of \"{}\" in database {} may be lost: {}",
+      request.command().name, absl::CHexEscape(std::string(key.substr(0, kLoggedKeyBytes))),
+      request.mode().database, why);
 }
 
 }  // namespace kdb::blocking

@@ -1,43 +1,68 @@
 // Returns popped elements to their keys when no client reads them.
 #pragma once
 
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "pkg/base/clock.h"
+#include "pkg/base/executor.h"
 #include "pkg/blocking/request.h"
 #include "pkg/blocking/shards.h"
+#include "pkg/obs/log.h"
 #include "pkg/obs/metrics.h"
 
 namespace kdb::blocking {
 
-// Not thread-safe: it is used on the thread of `shards`.
+inline constexpr std::chrono::milliseconds kPutBackPause{250};
+// While the waiting put-backs have more bytes, one that is refused is not sent again.
+inline constexpr size_t kMaxPutBackBytes = 256 << 20;
+
+// A put-back is sent until it may have run. Each loss is logged and counted. Not thread-safe: it
+// is used on `executor`, which is the thread of `shards`.
 class PutBacks {
  public:
   // All outlive it.
-  PutBacks(Shards& shards, const Clock& clock, obs::Registry& metrics);
+  PutBacks(Shards& shards, Executor& executor, const Clock& clock, obs::Registry& metrics,
+           obs::Logger logger);
   ~PutBacks() { Stop(); }
   PutBacks(const PutBacks&) = delete;
   PutBacks& operator=(const PutBacks&) = delete;
 
-  // Pushes the elements of `reply`, if it has any. The router reports that push to the waiters.
-  void Send(const Request& request, std::string_view reply);
-  // It sends nothing from now on.
-  void Stop() { *self_ = nullptr; }
+  // Pushes the elements of `reply`, if it has any, and keeps `request` until that has ended.
+  void Send(std::shared_ptr<const Request> request, std::string_view reply);
+  // It gives up all put-backs, and sends nothing from now on.
+  void Stop();
 
  private:
-  // `if_older` is sent next if the group does not know `command`; it may be empty.
-  void Submit(const redis::Command& command, const std::vector<std::string>& args,
-              routing::ClientMode mode, std::vector<std::string> if_older);
+  // A group that does not know a form gets the next one.
+  enum class Form : uint8_t { kUnpop, kPutBack, kPlain };
+  struct Pending {
+    std::shared_ptr<const Request> request;  // a drain of the proxy waits for its release
+    std::vector<std::string> undo;           // Request::Undo
+  };
+
+  std::vector<std::string> CommandOf(const Pending& pending, Form form) const;
+  void Submit(uint64_t id, Form form);
+  void OnReply(uint64_t id, Form form, const routing::Reply& reply);
+  void NoteLoss(const Request& request, std::string_view key, std::string_view why);
 
   Shards& shards_;
+  Executor& executor_;
   const Clock& clock_;
+  const obs::Logger logger_;
   obs::Counter& done_;
   obs::Counter& failed_;
   // Shared with the router's callbacks, which outlive this object: null once it has stopped.
   const std::shared_ptr<PutBacks*> self_;
+  std::map<uint64_t, Pending> pending_;
+  size_t bytes_ = 0;  // of their commands
+  uint64_t last_id_ = 0;
 };
 
 }  // namespace kdb::blocking

@@ -78,7 +78,11 @@ void Queues::Take(const pubsub::Happening& happening, Clock::Duration now) {
                               });
     }
     ForEachOf((*message)->channel(), [&](Queue& queue) {
-      queue.state.OnSignal(now);
+      if ((*message)->payload().empty()) {
+        queue.state.OnSignal(now);
+      } else {
+        queue.holds_ops = queue.registered;
+      }
       Touch(queue);
     });
   } else if (const auto* outcome = std::get_if<pubsub::Outcome>(&happening)) {
@@ -118,6 +122,10 @@ void Queues::Settle(Clock::Duration now, absl::FunctionRef<Clock::Duration(Queue
     touched_.pop_front();
     queue.touched = false;
     const Clock::Duration due = decide(queue);
+    if (queue.holds_ops && !queue.state.HasBlockedClient()) {
+      queue.holds_ops = queue.registered = false;
+      unused.push_back({pubsubpb::SIGNAL, SignalOf(queue.name), false});
+    }
     const Clock::Duration end = queue.state.size() > 0 ? kNever : EndOf(queue);
     if (end > now) {
       Schedule(queue, std::min(due, end));

@@ -24,12 +24,14 @@ namespace kdb::blocking {
 // Over all clients of a proxy, each counting its own keys. A key takes some 500 bytes.
 inline constexpr size_t kMaxAwaitedKeys = 200'000;
 // Leaders keep signalling a key this long after its last client left: workers come back at once.
+// A registration that holds up an op ends as soon as no client of the key is blocked.
 inline constexpr std::chrono::seconds kLinger{5};
 
 struct Queue {
   const std::string name;  // as in Request::QueueId
   KeyQueue state;
   bool registered = false;    // the uplink knows of it
+  bool holds_ops = false;     // a leader has refused an op because it is registered
   bool touched = false;       // it has to decide
   Clock::Duration left_at{};  // when a client last left
   Clock::Duration decide_at = kNever;

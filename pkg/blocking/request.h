@@ -17,7 +17,8 @@
 
 namespace kdb::blocking {
 
-// Threads may share it. Only the waiters' thread may use the expiry; all else is immutable.
+// Threads may share it. Only the waiters' thread may use the expiry and the rev; all else is
+// immutable.
 class Request {
  public:
   // `command` pops (redis::Pop).
@@ -65,6 +66,9 @@ class Request {
   // When the key that it popped from was due to expire; monotonic. Unset: never, or not known.
   std::optional<Clock::Duration> expiry() const { return expiry_; }
   void NoteExpiry(Clock::Duration at) const { expiry_ = at; }
+  // The group's rev after its last pop. 0: not known.
+  uint64_t popped_at_rev() const { return popped_at_rev_; }
+  void NoteRev(uint64_t rev) const { popped_at_rev_ = rev; }
 
  private:
   void ReadStreamOptions(redis::ArgSpan args);
@@ -82,6 +86,7 @@ class Request {
   bool needs_cursors_ = false;
   std::string group_;  // the hash of its name; empty but for XREADGROUP
   mutable std::optional<Clock::Duration> expiry_;
+  mutable uint64_t popped_at_rev_ = 0;
 };
 
 // Whether the command may wait for elements.

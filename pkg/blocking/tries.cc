@@ -142,7 +142,6 @@ void Tries::SendProbe(Waiter& waiter) {
   Try& attempt = *waiter.current;
   const Request& request = *attempt.request;
   attempt.step = Step::kProbe;
-  attempt.reads_expiry = false;
   if (redis::ReadsStreams(request.command())) {
     sender_.submit_transaction(ProbeOfStreams(request, /*with_consumer=*/!waiter.found_empty),
                                request.mode(), attempt.order, reply_to_(waiter.current));
@@ -228,11 +227,12 @@ void Tries::SendAfterPush(Waiter& waiter, const Queue& queue, const Sender& send
 
 Tries::Result Tries::OnReply(Try& attempt, routing::Reply& reply) {
   stalls_.OnReply(attempt);
-  if (attempt.reads_expiry) {
-    const std::optional<std::chrono::milliseconds> left =
-        TakeExpiry(attempt.last - attempt.first, reply.bytes);
+  if (attempt.step != Step::kProbe) {
+    const PopFacts facts = attempt.reads_facts ? TakeFacts(reply.bytes) : PopFacts();
+    attempt.request->NoteRev(facts.rev);
     // A key of another type has a time to live too, but gives no element.
-    if (left && !reply.is_error()) attempt.request->NoteExpiry(clock_.Monotonic() + *left);
+    if (facts.time_to_live && !reply.is_error())
+      attempt.request->NoteExpiry(clock_.Monotonic() + *facts.time_to_live);
   }
   if (attempt.waiter == nullptr) {
     if (attempt.step != Step::kProbe) return Result::kUnwanted;

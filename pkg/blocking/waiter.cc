@@ -53,9 +53,9 @@ void SubmitPop(Try& attempt, const Sender& sender, routing::ClientHandle& order,
                routing::ReplyDone done) {
   const Request& request = *attempt.request;
   const size_t first = attempt.first, last = attempt.last;
-  attempt.reads_expiry = sender.submit_transaction && ReadsExpiry(request, first, last);
-  if (attempt.reads_expiry) {
-    sender.submit_transaction(PopWithExpiry(request, first, last), request.mode(), order,
+  attempt.reads_facts = sender.submit_transaction && ReadsFacts(request, first, last);
+  if (attempt.reads_facts) {
+    sender.submit_transaction(PopWithFacts(request, first, last), request.mode(), order,
                               std::move(done));
   } else {
     sender.shards.Submit(request.TriedCommand(), Views(request.Cut(first, last)), request.mode(),

@@ -34,7 +34,7 @@ struct Try {
   size_t first = 0;  // its keys are [first, last)
   size_t last = 0;
   uint64_t group = 0;                  // their owner
-  bool reads_expiry = false;           // they went in a transaction
+  bool reads_facts = false;            // they went in a transaction
   Clock::Duration stalls_at = kNever;  // set only while a turn awaits a reply
 };
 // Shared by its waiter and the router's callback, either of which may end first.

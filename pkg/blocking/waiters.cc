@@ -34,7 +34,7 @@ Waiters::Waiters(const Parts& parts)
       clock_(parts.clock),
       self_(std::make_shared<Waiters*>(this)),
       census_(parts.metrics),
-      put_backs_(parts.shards, parts.clock, parts.metrics),
+      put_backs_(parts.shards, parts.executor, parts.clock, parts.metrics, parts.logger),
       queues_(parts.uplink, parts.receiver, parts.proxy),
       tries_({parts.shards, parts.submit_transaction}, parts.clock, queues_,
              [this](TryRef attempt) { return ReplyTo(std::move(attempt)); }) {}
@@ -226,7 +226,7 @@ void Waiters::OnReply(const TryRef& attempt, routing::Reply reply) {
     }
   }
   const bool drops = KDB_MUTANT(late_element_dropped);
-  if (!drops) PutBack(*attempt->request, reply.bytes);
+  if (!drops) PutBack(attempt->request, reply.bytes);
 }
 
 // Nothing was executed, so the client keeps trying.

@@ -39,8 +39,9 @@ class Waiters final : public pubsub::Receiver {
     Executor& executor;
     const Clock& clock;
     obs::Registry& metrics;
-    // Without it, a key that is put back may lose its time to live, and streams have no probes.
+    // Without it, put-backs know neither times to live nor flushes, and streams have no probes.
     SubmitTransaction submit_transaction = nullptr;
+    obs::Logger logger = obs::NullLogger();
   };
   // Gets one reply. `since` is when the client stopped waiting, for its latency. It must not call
   // the waiters. An empty reply dismisses the client: its connection must close without a reply.
@@ -63,11 +64,13 @@ class Waiters final : public pubsub::Receiver {
   // CLIENT UNBLOCK. Returns whether the client was blocked. A try under way may still serve it.
   bool Unblock(uint64_t client, bool with_error);
   // Returns the elements of a reply that nobody will read to their key.
-  void PutBack(const Request& request, std::string_view reply) { put_backs_.Send(request, reply); }
+  void PutBack(const RequestRef& request, std::string_view reply) {
+    put_backs_.Send(request, reply);
+  }
   // Dismisses the clients whose timeout ends after `until`, and later such clients after one try.
   // A client whose try takes an element still gets that element.
   void Drain(Clock::Duration until);
-  // Drops all clients, and uses none of its parts but the executor from now on.
+  // Drops all clients and put-backs, and uses neither the shards nor the uplink from now on.
   void Stop();
 
   // XREAD with "$" counts only once its ids are fixed: an entry may be skipped until then.

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <map>
+#include <sstream>
 
 #include "pkg/blocking/waiters.h"
 #include "pkg/redis/databases.h"
@@ -24,7 +25,7 @@ class WaitersTest : public ::testing::Test, Shards, pubsub::Uplink {
  protected:
   explicit WaitersTest(bool transactions = false)
       : waiters_({*this, *this, /*receiver=*/0, /*proxy=*/1, executor_, clock_, metrics_,
-                  transactions ? Transactions() : nullptr}) {}
+                  transactions ? Transactions() : nullptr, obs::StreamLogger(log_)}) {}
 
   void Block(uint64_t client, std::string_view line) {
     const std::vector<std::string_view> args = redis::Words(line);
@@ -87,10 +88,12 @@ class WaitersTest : public ::testing::Test, Shards, pubsub::Uplink {
     for (const pubsub::Ticket& ticket : std::exchange(tickets_, {}))
       Happen(pubsub::Outcome{.ticket = ticket});
   }
-  void Signal(std::string_view key, redis::Awaited type = redis::Awaited::kList) {
+  void Signal(std::string_view key, redis::Awaited type = redis::Awaited::kList,
+              const std::string& payload = "") {
     auto message = std::make_shared<pubsubpb::Message>();
     message->set_kind(pubsubpb::SIGNAL);
     message->set_channel(redis::SignalName(0, key, type));
+    message->set_payload(payload);
     Happen(pubsub::MessageRef(message));
   }
   void Pass(Clock::Duration time) {
@@ -108,6 +111,7 @@ class WaitersTest : public ::testing::Test, Shards, pubsub::Uplink {
   int interests_ = 0;          // in keys
   int reports_ = 0;            // messages to other proxies
   std::map<uint64_t, std::string> replies_;
+  std::ostringstream log_;
   Waiters waiters_;
 
  private:

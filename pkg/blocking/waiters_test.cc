@@ -180,7 +180,7 @@ TEST_F(WaitersTest, AnElementForAClientThatLeftGoesBackAndTheTurnPassesOn) {
   Signal("q");
   waiters_.Cancel(1);
   Answer(kJob);
-  EXPECT_THAT(Sent(), ElementsAre("brpop q 2", "rpush q job"));
+  EXPECT_THAT(Sent(), ElementsAre("brpop q 2", "kdb.unpop 0 -1 rpush q job"));
   EXPECT_THAT(replies_, IsEmpty());
 }
 
@@ -217,6 +217,26 @@ TEST_F(WaitersTest, AKeyStaysRegisteredForAWhile) {
   Pass(kLinger - seconds(1));
   EXPECT_EQ(interests_, 1);
   Pass(seconds(1));
+  EXPECT_EQ(interests_, 0);
+}
+
+TEST_F(WaitersTest, ARegistrationThatHoldsUpAnOpEndsWithItsLastBlockedClient) {
+  Sleep(1, "blpop q 0");
+  Sleep(2, "blpop q 0");
+  Signal("q");
+  Signal("q", redis::Awaited::kList, "held");
+  Answer(kJob);
+  Block(3, "blpop q 0");
+  EXPECT_EQ(interests_, 1) << "the second client is still blocked";
+  Answer(kJob);
+  EXPECT_EQ(interests_, 0) << "a newcomer is not blocked yet";
+  AnswerAll(kNull);
+  EXPECT_EQ(interests_, 1);
+  Confirm();
+  Answer(kJob);
+  EXPECT_EQ(replies_.size(), 3);
+  EXPECT_EQ(interests_, 1) << "the new registration lingers";
+  Signal("q", redis::Awaited::kList, "held");
   EXPECT_EQ(interests_, 0);
 }
 
@@ -305,91 +325,6 @@ TEST_F(WaitersTest, CountsClientsTimeoutsAndDistinctKeys) {
   EXPECT_THAT(counts(), ElementsAre(2, 2, 2, 0));
   Pass(seconds(5));
   EXPECT_THAT(counts(), ElementsAre(0, 0, 0, 0));
-}
-
-class ExpiringPopsTest : public WaitersTest {
- protected:
-  ExpiringPopsTest() : WaitersTest(/*transactions=*/true) {}
-};
-
-TEST_F(ExpiringPopsTest, AKeyThatIsPutBackKeepsItsTimeToLive) {
-  Block(1, "blpop {q}none q {q}later 0");
-  EXPECT_THAT(Sent(),
-              ElementsAre("pttl {q}none; pttl q; pttl {q}later; blpop {q}none q {q}later 0"));
-  waiters_.Cancel(1);
-  Answer(std::string("*4\r\n:-2\r\n:5000\r\n:7\r\n") + kJob);
-  EXPECT_THAT(Sent(), ElementsAre(::testing::MatchesRegex("eval .* 1 q 5000 lpush job")));
-}
-
-class LimitedPutBackTest : public ExpiringPopsTest {
- protected:
-  void LeaveDuringPop() {
-    const std::vector<std::string_view> args = redis::Words("blpop q 0");
-    const routing::ClientMode mode = {resp::Version::kResp2, 1};
-    waiters_.Block(1, std::make_shared<Request>(*redis::FindCommand("blpop"), args, mode),
-                   [](const std::string&, Clock::Duration) {});
-    executor_.RunReady();
-    waiters_.Cancel(1);
-    Answer(std::string("*2\r\n:5000\r\n") + kJob);
-  }
-};
-
-TEST_F(LimitedPutBackTest, TheElementPassesTheLimitAndIsSentOnce) {
-  for (const char* reply : {":1\r\n", "-UNKNOWN\r\n"}) {
-    LeaveDuringPop();
-    EXPECT_THAT(Sent(), ElementsAre("kdb.putback 5000 lpush q job"));
-    Answer(reply);
-    EXPECT_THAT(Sent(), ElementsAre());
-  }
-}
-
-TEST_F(LimitedPutBackTest, AnOlderGroupGetsOnePlainPush) {
-  for (const char* reply : {"-ERR it is not available yet\r\n", "-ERR unknown command\r\n"}) {
-    LeaveDuringPop();
-    Answer(reply);
-    EXPECT_THAT(Sent(), ElementsAre(::testing::MatchesRegex("eval .* 1 q 5000 lpush job")));
-    Answer(reply);
-    EXPECT_THAT(Sent(), ElementsAre());
-  }
-}
-
-TEST_F(ExpiringPopsTest, AKeyWithoutATimeToLiveGetsNone) {
-  Block(1, "blpop q 0");
-  waiters_.Cancel(1);
-  Answer(std::string("*2\r\n:-1\r\n") + kJob);
-  EXPECT_THAT(Sent(), ElementsAre("lpush q job"));
-}
-
-TEST_F(ExpiringPopsTest, TheTimeRunsOnUntilAReplyIsPutBack) {
-  const std::vector<std::string_view> args = redis::Words("blpop q 0");
-  const auto request =
-      std::make_shared<Request>(*redis::FindCommand("blpop"), args, resp::Version::kResp2);
-  waiters_.Block(1, request,
-                 [this](std::string reply, Clock::Duration) { replies_[1] = std::move(reply); });
-  Answer(std::string("*2\r\n:5000\r\n") + kJob);
-  EXPECT_EQ(replies_[1], kJob);
-  for (int i = 0; i < 2; ++i) {
-    Pass(seconds(3));
-    waiters_.PutBack(*request, kJob);
-  }
-  EXPECT_THAT(Sent(), ElementsAre(::testing::EndsWith(" q 2000 lpush job"),
-                                  ::testing::EndsWith(" q 0 lpush job")));
-}
-
-TEST_F(ExpiringPopsTest, ErrorsAndNullsAreThoseOfThePop) {
-  Block(1, "blpop q 0");
-  Answer("*2\r\n:9\r\n-WRONGTYPE\r\n");
-  Block(2, "blpop q 0");
-  Answer("-UNKNOWN\r\n");
-  Block(3, "blpop q 0");
-  Answer("*2\r\n:-2\r\n*-1\r\n");
-  EXPECT_THAT(replies_, ElementsAre(Pair(1, "-WRONGTYPE\r\n"), Pair(2, "-UNKNOWN\r\n")));
-}
-
-TEST_F(ExpiringPopsTest, KeysOfSeveralSlotsAndMovesNeedNoTransaction) {
-  Block(1, "blpop a b 0");
-  Block(2, "blmove c d left left 0");
-  EXPECT_THAT(Sent(), ElementsAre("blpop a b 0", "blmove c d left left 0"));
 }
 
 TEST(Request, UndoRestoresTheOrderAndTheScores) {

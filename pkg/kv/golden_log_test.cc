@@ -10,6 +10,7 @@
 
 #include "absl/strings/escaping.h"
 #include "pkg/base/siphash.h"
+#include "pkg/kv/awaited_keys.h"
 #include "pkg/kv/golden/log_line_test.h"
 #include "pkg/kv/golden/result_printer_test.h"
 #include "pkg/kv/golden/round_player_test.h"
@@ -302,6 +303,7 @@ class LogPlayer {
     if (line.Has("not_after")) op.not_after_ms = log_.now_ms + line.Number("not_after", int64_t{0});
     if (line.Has("slot")) op.slots = {line.Number("slot", shard::Slot{0})};
     if (line.Has("follows")) op.follows = {shard::SlotOf(line.Text("follows"))};
+    AddMarks(line, op);
     return op;
   }
 
@@ -338,7 +340,15 @@ class LogPlayer {
     op.resume = line.Number("resume", false);
     op.resp_version = line.Number("resp", op.resp_version);
     op.user = UserOf(line);
+    AddMarks(line, op);
     return op;
+  }
+
+  static void AddMarks(const Line& line, wire::Op& op) {
+    for (const auto& [option, type] : {std::pair("awaited_list", redis::Awaited::kList),
+                                       std::pair("awaited_zset", redis::Awaited::kSortedSet)}) {
+      if (line.Has(option)) op.watches.push_back(MarkOf(line.Text(option), op.database(0), type));
+    }
   }
 
   std::set<std::string_view>& commands_;

@@ -29,6 +29,13 @@ class GrowthTest : public ReplicaTest {
   size_t refused_ = 0;
 };
 
+TEST_F(GrowthTest, APutBackNeedsNoRoom) {
+  log_.RaiseLevel();
+  Run("RPUSH q b");
+  SendWithoutRoom({CommandOp("kdb.unpop 0 -1 lpush q a")});
+  EXPECT_EQ(reply_.results.at(0).reply, ":2\r\n");
+}
+
 TEST_F(GrowthTest, WhatMayGrowIsRefusedAndTheRestOfItsBatchIsExecuted) {
   Run("SET k v");
   Run("SET gone v");

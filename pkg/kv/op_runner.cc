@@ -17,6 +17,7 @@
 #include "pkg/exec/scripting/script_runner.h"
 #include "pkg/exec/scripting/used_keys.h"
 #include "pkg/exec/steps.h"
+#include "pkg/kv/awaited_keys.h"
 #include "pkg/kv/loans/op_keys.h"
 #include "pkg/kv/moves/importer.h"
 #include "pkg/kv/savepoint.h"
@@ -47,6 +48,11 @@ bool HasScript(const wire::Op& op) {
     const redis::Command* command = redis::FindCommand(args[0]);
     return command != nullptr && redis::WritesWithUnnamedKeys(*command);
   });
+}
+
+bool HasClientsWatch(const wire::Op& op, uint32_t level) {
+  return std::ranges::any_of(op.watches,
+                             [level](const wire::Watch& watch) { return !IsMark(watch, level); });
 }
 
 bool HasAnyOf(const RefusedSlots* refused, const auto& slots) {
@@ -151,7 +157,9 @@ void OpRunner::KeepClaims(const wire::Op& op) {
   if (result_.lent) {
     ledger.Claim(claimant, slots.set(*result_.lent), {}, env_.now_ms, *env_.writer);
   } else if (waits) {
-    ledger.Claim(claimant, {}, KeysOf(op, env_.level).named, env_.now_ms, *env_.writer);
+    // An op that waits for blocked clients claims nothing, because their pops may need its keys.
+    const shard::KeySet keys = KeysOf(op, env_.level).named;
+    if (keys.Intersects(*env_.locked)) ledger.Claim(claimant, {}, keys, env_.now_ms, *env_.writer);
   } else if (result_.code != wire::ResultCode::kFrozen && !op.throttled &&
              !IgnoresLoans(op, env_.level)) {
     if (HasScript(op)) slots.set();
@@ -205,7 +213,7 @@ absl::Status OpRunner::Judge(const wire::Op& op, size_t room) {
     Fail(op.resp_version, "ERR transactions and scripts are not supported");
     return absl::OkStatus();
   }
-  if (op.commands.size() != 1 || !op.watches.empty()) {
+  if (op.commands.size() != 1 || HasClientsWatch(op, env_.level)) {
     Fail(op.resp_version, "ERR malformed op");
     return absl::OkStatus();
   }
@@ -398,8 +406,12 @@ absl::Status OpRunner::RunAdmitted(const wire::Op& op, const redis::Command* com
   }
   // A write happens: its reply is kept whatever its size.
   const bool bounded = op.bounded_reply && !redis::Writes(*command);
+  AwaitedKeys awaited;
+  if (!op.watches.empty()) KDB_RETURN_IF_ERROR(awaited.Look(op, env_));
   std::optional<Savepoint> before;
-  if (command->may_write || command->is(redis::kNeedsSavepoint)) before.emplace(env_, scope_.slots);
+  if (command->may_write || command->is(redis::kNeedsSavepoint) || awaited.any()) {
+    before.emplace(env_, scope_.slots);
+  }
   // Its part of a command for all groups: another part may cover this group's other slots.
   const bool narrowed =
       command->route == redis::Route::kAllGroups && !op.slots.empty() && env_.level >= kMoveLevel;
@@ -418,6 +430,7 @@ absl::Status OpRunner::RunAdmitted(const wire::Op& op, const redis::Command* com
   if ((stop_.undoes() || too_much) && before.has_value()) before->RollBack();
   if (too_much) FailForMemory(op.resp_version);
   AnswerStopped();
+  if (awaited.any()) KDB_RETURN_IF_ERROR(awaited.Defend(env_, *before, result_, reply_));
   const bool too_slow = env_.usage.work > kStepsOfShortRead;
   if (bounded && (stop_.reply_too_large || too_slow || reply_.size() > kBoundedReplyBytes)) {
     result_.code = wire::ResultCode::kByIndex;

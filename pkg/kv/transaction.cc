@@ -9,6 +9,7 @@
 #include "pkg/base/status.h"
 #include "pkg/exec/keyspace/watch.h"
 #include "pkg/exec/scripting/script_runner.h"
+#include "pkg/kv/awaited_keys.h"
 #include "pkg/kv/op_runner.h"
 #include "pkg/kv/savepoint.h"
 #include "pkg/redis/runs_script.h"
@@ -44,6 +45,8 @@ absl::Status OpRunner::RunTransaction(const wire::Op& op, size_t room) {
   if (writes || scripts) room = std::min(room, env_.max_op_bytes);
   const size_t reply_limit =
       std::min({limits_.max_reply_bytes, room, bounded ? kBoundedReplyBytes : SIZE_MAX});
+  AwaitedKeys awaited;
+  KDB_RETURN_IF_ERROR(awaited.Look(op, env_));
   Savepoint before(env_, scope_.slots);
   JudgeGrowthAtEnd();
   KDB_ASSIGN_OR_RETURN(QueueEnd end, RunQueued(op, commands, reply_limit));
@@ -51,7 +54,7 @@ absl::Status OpRunner::RunTransaction(const wire::Op& op, size_t room) {
     KDB_RETURN_IF_ERROR(JudgeGrowth());
     if (stop_.undoes()) end = QueueEnd::kUndone;
   }
-  if (end == QueueEnd::kDone) return absl::OkStatus();
+  if (end == QueueEnd::kDone) return awaited.Defend(env_, before, result_, reply_);
   before.RollBack();
   TellEnd(op, end, bounded);
   return absl::OkStatus();
@@ -89,6 +92,7 @@ absl::StatusOr<bool> OpRunner::WatchesHold(const wire::Op& op) {
     return false;
   }
   for (const wire::Watch& watch : op.watches) {
+    if (IsMark(watch, env_.level)) continue;
     KDB_ASSIGN_OR_RETURN(bool unchanged,
                          exec::Unchanged(env_, watch.key, watch.database, watch.rev));
     if (unchanged) continue;

@@ -85,7 +85,7 @@ IoThread::IoThread(const IoThreadOptions& options, IoShared& shared, uint64_t se
   // The uplink knows them as one more receiver, after those of all threads.
   waiters_ = std::make_unique<blocking::Waiters>(blocking::Waiters::Parts{
       shards_, shared.pubsub, static_cast<size_t>(options.threads), seed, executor_, clock(),
-      shared.registry, blocking::TransactionsOf(*router_)});
+      shared.registry, blocking::TransactionsOf(*router_), shared.logger});
 }
 
 IoThread::~IoThread() { Stop(); }

@@ -109,6 +109,7 @@ void Broker::Close(Feed* feed) {
 }
 
 void Broker::DropInterests(const Feed& feed) {
+  awaited_.Drop(&feed);
   for (Topics& topics : topics_) {
     absl::erase_if(topics, [&](auto& topic) {
       Takers& takers = topic.second;
@@ -253,6 +254,9 @@ std::string Broker::subscribers() const {
 
 void Broker::SetInterest(Feed& feed, const pubsubpb::Interest& interest) {
   if (!pubsubpb::Kind_IsValid(interest.kind())) return;  // of a later release
+  if (interest.kind() == pubsubpb::SIGNAL) {
+    awaited_.Set(&feed, interest.name(), interest.subscribers() > 0);
+  }
   Topics& topics = topics_[interest.kind()];
   if (interest.subscribers() > 0) {
     Takers& takers = topics[interest.name()];

@@ -14,6 +14,7 @@
 #include "absl/container/inlined_vector.h"
 #include "absl/functional/any_invocable.h"
 #include "pkg/base/mutex.h"
+#include "pkg/pubsub/awaited_names.h"
 #include "pkg/pubsub/pattern_index.h"
 #include "proto/pubsub.pb.h"
 
@@ -59,6 +60,8 @@ class Broker {
   // Some feed takes redis::kChangedKeysSignal. It is true before that feed gets its confirmation.
   bool wants_changed_keys() const { return wants_changed_keys_.load(); }
   uint64_t published() const { return published_; }
+  // Thread-safe. It has a signal's name before the feed gets its confirmation.
+  AwaitedNames& awaited() { return awaited_; }
 
  private:
   struct Taker {
@@ -105,6 +108,7 @@ class Broker {
   uint64_t delivered_ = 0;  // counts signals, too
   bool takes_requests_ = true;
   PatternIndex patterns_;
+  AwaitedNames awaited_;
   uint64_t round_ = 0;  // of confirmations
 
   // All messages of this term; none once there are too many, or it is too late for feeds to resume.

@@ -52,6 +52,7 @@ class BrokerServer {
   uint64_t term() const { return term_.load(std::memory_order_relaxed); }
   std::string subscribers() const { return broker_.subscribers(); }
   bool wants_changed_keys() const { return broker_.wants_changed_keys(); }
+  AwaitedNames& awaited() { return broker_.awaited(); }
 
   // A proxy's new connection, on the loop; for net::Listener.
   std::unique_ptr<net::Handler> Open(std::shared_ptr<net::Connection> connection);

@@ -273,5 +273,22 @@ TEST(BrokerTracking, WantsChangedKeysOnlyWhileSomeProxyTakesThem) {
   EXPECT_FALSE(broker.wants_changed_keys());
 }
 
+TEST(AwaitedNamesTest, FollowTheSignalsOfKeysThatFeedsTake) {
+  Broker broker;
+  AwaitedNames& awaited = broker.awaited();
+  LocalProxy a(broker), b(broker);
+  a.Subscribe(pubsubpb::CHANNEL, "12345678");
+  a.Subscribe(pubsubpb::SIGNAL, std::string(redis::kChangedKeysSignal));
+  EXPECT_TRUE(awaited.empty());
+  for (LocalProxy* proxy : {&a, &a, &b}) proxy->Subscribe(pubsubpb::SIGNAL, "12345678");
+  a.Subscribe(pubsubpb::SIGNAL, "12345678", 0);
+  EXPECT_TRUE(awaited.Has("12345678", {}));
+  b.Subscribe(pubsubpb::SIGNAL, "12345678", 0);
+  EXPECT_TRUE(awaited.empty());
+  b.Subscribe(pubsubpb::SIGNAL, "12345678");
+  broker.EndTerm({});
+  EXPECT_TRUE(awaited.empty());
+}
+
 }  // namespace
 }  // namespace kdb::pubsub

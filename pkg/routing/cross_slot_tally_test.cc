@@ -102,6 +102,18 @@ TEST_F(RouterCrossSlots, CommandsThatWorkWithAnyNumberOfGroupsAreNotCounted) {
   EXPECT_EQ(tally.commands(), 6u);
 }
 
+TEST_F(RouterCrossSlots, TheTryOfABlockedClientCountsAsItsPop) {
+  Ready();
+  std::vector<QueuedCommand> queued(2);
+  queued[0].command = redis::FindCommand("brpop");
+  for (const char* arg : {"brpop", "a:1", "b:1", "0"}) queued[0].args.Add(arg);
+  queued[1].command = &redis::kKdbWatch;
+  for (const char* arg : {"kdb.watch", "a:1"}) queued[1].args.Add(arg);
+  router_->SubmitTransaction(std::move(queued), {}, resp::Version::kResp2, client_,
+                             [](const std::string&) {});
+  EXPECT_THAT(TallyLines(router_->TakeCrossSlots()), ElementsAre("brpop split 1 [a: b:]"));
+}
+
 TEST_F(RouterCrossSlots, CommandsOnWholeDatabasesCountOnlyWithSeveralSlots) {
   Ready();
   Send("swapdb 1 1");

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "pkg/redis/table/limit_rows.h"
 #include "pkg/routing/ops/timeouts.h"
 #include "pkg/routing/router.h"
 #include "pkg/routing/scripts/op_scripts.h"
@@ -223,6 +224,10 @@ void Router::Evict(OpPtr op) {
 
 void Router::Expire(ShardOp& op) {
   Reply reply = TimeoutReply(op, routes_, groups_, options_.deadline);
+  // No client waits for a put-back, and only a definite answer tells whether to send it again.
+  if (reply.kind == ReplyKind::kUnknown && redis::IsPutBack(*op.command)) {
+    return live_.RenewDeadline(op);
+  }
   if (op.place == Place::kValidating) return validated_.Expire(op, std::move(reply));
   if (IsParked(op.place) || op.place == Place::kBehind || op.place == Place::kTurn) {
     return live_.Finish(places_.Take(op), std::move(reply));

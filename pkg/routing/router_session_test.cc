@@ -1,6 +1,7 @@
 // Sessions: what is sent again, what is not, and what clients are told.
 #include <gmock/gmock.h>
 
+#include "pkg/redis/table/limit_rows.h"
 #include "pkg/routing/router_fixture_test.h"
 
 namespace kdb::routing {
@@ -365,6 +366,25 @@ TEST_F(RouterSession, ATimedOutOpIsUnknownOnlyIfItMayBeInALog) {
   auto replies = TakeReplies();
   ASSERT_EQ(replies.size(), 1u);
   EXPECT_THAT(replies[0], HasSubstr("-UNKNOWN"));
+}
+
+TEST_F(RouterSession, APutBackThatMayBeInALogWaitsForItsOutcome) {
+  ScriptedLink& link = Ready();
+  std::vector<ReplyKind> kinds;
+  router_->Submit(redis::kKdbUnpop, {"kdb.unpop", "0", "-1", "lpush", "q", "job"},
+                  resp::Version::kResp2, client_,
+                  [&kinds](const Reply& reply) { kinds.push_back(reply.kind); });
+  link.handler.OnApplyLevel(kWaiterLevel);
+  Settle();
+  ASSERT_EQ(link.writes.size(), 1u);
+  link.handler.OnBroken(absl::UnavailableError("gone"));
+  RunFor(25000 * kMs);
+  EXPECT_THAT(kinds, IsEmpty());
+  for (int i = 0; i < 1000 && (links_.Of(1) == nullptr || links_.Of(1)->writes.empty()); ++i) {
+    RunFor(10 * kMs);
+  }
+  links_.Of(1)->Executed(0, {{.code = wire::ResultCode::kLate}});
+  EXPECT_THAT(kinds, ElementsAre(ReplyKind::kTimeout));
 }
 
 TEST_F(RouterSession, ARefusedOpTimesOutAndIsNotSentAgain) {

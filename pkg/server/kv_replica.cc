@@ -77,6 +77,7 @@ KvReplica::KvReplica(const KvReplicaOptions& options, const catalog::BirthCertif
       readers_(std::move(readers), env.executors.raft, options.max_reply_bytes),
       proposer_(clock_),
       log_time_(proposer_, env.logger, env.metrics),
+      waiters_(options.awaited, env.clock, env.metrics),
       refused_(
           env.metrics.AddCounter("kdb_shard_batches_refused_total",
                                  "Read and write batches refused: not leader, busy or disk full")),
@@ -272,6 +273,12 @@ void KvReplica::Write(std::string_view batch, ReplyDone done) {
   if (!throttled.empty()) batch = throttled;
   std::string in_log_time;
   if (kv::ToLogTime(batch, *calendar, &in_log_time)) batch = in_log_time;
+  WaiterGate::Marks marks;
+  std::string marked;
+  if (header->may_throttle && !waiters_.idle() && apply_level() >= kWaiterLevel) {
+    marks = waiters_.Mark(batch, proposer_.NowMs(), &marked);
+    if (!marks.empty()) batch = marked;
+  }
   std::string without_watches;
   if (KDB_MUTANT(new_leader_forgets_watches) &&
       RaftStatus().last_index < RaftStatus().term_start + 50) {
@@ -281,10 +288,11 @@ void KvReplica::Write(std::string_view batch, ReplyDone done) {
   const std::string stamp = StampFor(batch, *calendar);
   proposer_.Propose(stamp.empty() ? kv::EntryKind::kBatch : kv::EntryKind::kStampedBatch, stamp,
                     batch,
-                    [this, head = std::move(head), seq = header->seq,
+                    [this, head = std::move(head), seq = header->seq, marks = std::move(marks),
                      done = std::move(done)](absl::StatusOr<Payload> r) mutable {
                       // The next leader has the reply that the log asks for.
                       if (failed_) return done(absl::AbortedError("this replica is damaged"));
+                      if (r.ok() && !marks.empty()) waiters_.NoteResults(marks, r->view());
                       if (r.ok()) return done(readers_.Track(*std::move(r)));
                       if (absl::IsAborted(r.status())) return done(std::move(r));
                       done(Payload(Refusal(head, seq, r.status())));

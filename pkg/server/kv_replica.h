@@ -27,6 +27,7 @@
 #include "pkg/server/moves/move_source.h"
 #include "pkg/server/proposer.h"
 #include "pkg/server/readers.h"
+#include "pkg/server/waiter_gate.h"
 #include "proto/catalog.pb.h"
 #include "proto/meta.pb.h"
 
@@ -58,6 +59,8 @@ struct KvReplicaOptions {
   // Measures the databases that have a limit; without it, none may have one. It outlives the
   // replica.
   Executor* limits_thread = nullptr;
+  // The keys that blocked clients wait for. It outlives the replica. Null: no op waits for them.
+  pubsub::AwaitedNames* awaited = nullptr;
 };
 
 // Thread-safe.
@@ -182,6 +185,7 @@ class KvReplica final : public member::Replica, public MoveSource {
   LogTimeWatch log_time_;
   ImportGate imports_;
   SlotThrottle throttle_;
+  WaiterGate waiters_;
   std::unique_ptr<kv::LookupJournal> lookups_;
   std::unique_ptr<kv::ShardState> state_;
   std::unique_ptr<kv::Prefetcher> prefetcher_;  // null without threads

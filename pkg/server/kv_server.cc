@@ -169,7 +169,8 @@ absl::StatusOr<std::unique_ptr<member::Replica>> KvServer::StartReplica(
                                    .max_reply_bytes = options_.max_in_flight_bytes,
                                    .disk = &disk_gauge_,
                                    .prefetch_threads = Borrowed(prefetch_threads_),
-                                   .limits_thread = limits_thread_.get()},
+                                   .limits_thread = limits_thread_.get(),
+                                   .awaited = &pubsub_.awaited()},
                                   *identity.birth, id, with_commands, Borrowed(readers_));
   if (replica.ok())
     (*replica)->group().OnFencedPeer([this] { copies_service_.FollowFencedPeer(); });

@@ -7,6 +7,8 @@
 #include <utility>
 
 #include "pkg/pubsub/limits.h"
+#include "pkg/redis/table/internal_commands.h"
+#include "pkg/redis/table/limit_rows.h"
 #include "pkg/shard/database.h"
 #include "pkg/wire/batch.h"
 
@@ -20,6 +22,9 @@ uint64_t GroupOf(shard::Slot slot) { return 1 + slot / kSlotsPerGroup; }
 
 const redis::Command& RowOf(const Words& command) {
   const redis::Command* row = nullptr;
+  for (const redis::Command* internal : {&redis::kKdbWatch, &redis::kKdbUnpop}) {
+    if (command[0] == internal->name) return *internal;
+  }
   EXPECT_TRUE(redis::Resolve(Views(command), &row).ok()) << command[0];
   return *row;
 }
@@ -202,7 +207,7 @@ void Proxy::Block(uint64_t client, const Words& command, OnReply done) {
       std::make_shared<const Request>(RowOf(command), Views(command), resp::Version::kResp2);
   connected_[client] = request;
   auto deliver = [this, client, request, done = std::move(done)](const std::string& reply) {
-    if (connected_[client] != request) return waiters_.PutBack(*request, reply);
+    if (connected_[client] != request) return waiters_.PutBack(request, reply);
     connected_.erase(client);
     done(reply);
   };
@@ -239,7 +244,8 @@ void Proxy::Enqueue(Group::Op op, routing::ReplyDone done) {
   const uint64_t gid = GroupOf(*SlotsOf(op).begin());
   const Words last = op.commands.back();
   const redis::Command& row = RowOf(last);
-  const bool writes = redis::Writes(row) || last[0] == "eval";
+  const bool writes = std::ranges::any_of(
+      op.commands, [](const Words& command) { return redis::Writes(RowOf(command)); });
   Batch& batch = writes ? routes_[gid - 1].writes : routes_[gid - 1].reads;
   if (batch.ops.empty()) executor_->Post([this, gid, writes] { Flush(gid, writes); });
   batch.ops.push_back(std::move(op));

@@ -8,6 +8,7 @@
 #include "pkg/exec/commands/priced_glob.h"
 #include "pkg/exec/keyspace/database.h"
 #include "pkg/exec/keyspace/watch.h"
+#include "pkg/exec/limits/last_flushes.h"
 #include "pkg/exec/outbox.h"
 #include "pkg/redis/databases.h"
 #include "pkg/redis/parse.h"
@@ -136,6 +137,7 @@ absl::Status Flush(Call& call) {
     if (call.env.outbox != nullptr)
       call.env.outbox->Signal(database, redis::kFlushedKey, redis::Awaited::kStream);
   }
+  KDB_RETURN_IF_ERROR(NoteFlush(call.env, databases));
   return call.ReplyOk();
 }
 

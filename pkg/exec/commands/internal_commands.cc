@@ -127,7 +127,7 @@ std::span<const redis::Command* const> InternalCommands() {
       &redis::kKdbWatch,         &redis::kKdbExpireTime, &redis::kKdbEvents,
       &redis::kKdbSetEvents,     &redis::kKdbImport,     &redis::kKdbOwn,
       &redis::kKdbHold,          &redis::kKdbSetHold,    &redis::kKdbLimit,
-      &redis::kKdbPutBack};
+      &redis::kKdbPutBack,       &redis::kKdbUnpop};
   return kCommands;
 }
 

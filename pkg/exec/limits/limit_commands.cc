@@ -1,9 +1,10 @@
-// kdb.limit and kdb.putback.
+// kdb.limit, kdb.putback and kdb.unpop.
 #include <array>
 #include <utility>
 
 #include "pkg/exec/call.h"
 #include "pkg/exec/keyspace/database.h"
+#include "pkg/exec/limits/last_flushes.h"
 #include "pkg/redis/table/limit_rows.h"
 
 namespace kdb::exec {
@@ -23,12 +24,11 @@ absl::Status KdbLimit(Call& call) {
   return absl::OkStatus();
 }
 
-absl::Status KdbPutBack(Call& call) {
-  const auto push = call.args.subspan(2);
+absl::Status PushPastLimit(Call& call, std::string_view ttl, redis::ArgSpan push) {
   if (push[0] != "lpush" && push[0] != "rpush" && push[0] != "zadd") return redis::SyntaxError();
   const redis::Command& command = *redis::FindCommand(push[0]);
   if (!redis::ArityMatches(command, push.size())) return redis::SyntaxError();
-  KDB_ASSIGN_OR_RETURN(const int64_t ttl_ms, redis::IntegerArgument(call.args[1]));
+  KDB_ASSIGN_OR_RETURN(const int64_t ttl_ms, redis::IntegerArgument(ttl));
   int64_t expire_ms = 0;
   if (__builtin_add_overflow(call.env.now_ms, ttl_ms, &expire_ms)) return redis::NotAnInteger();
   Entry entry;
@@ -44,8 +44,21 @@ absl::Status KdbPutBack(Call& call) {
   return absl::OkStatus();
 }
 
+absl::Status KdbPutBack(Call& call) {
+  return PushPastLimit(call, call.args[1], call.args.subspan(2));
+}
+
+absl::Status KdbUnpop(Call& call) {
+  KDB_ASSIGN_OR_RETURN(const int64_t popped, redis::IntegerArgument(call.args[1]));
+  KDB_ASSIGN_OR_RETURN(const uint64_t flushed,
+                       LastFlush(call.env, PartitionOf(call.args[4], call.env.database)));
+  if (popped > 0 && flushed > static_cast<uint64_t>(popped)) return call.ReplyInteger(0);
+  return PushPastLimit(call, call.args[2], call.args.subspan(3));
+}
+
 constexpr ExecutorRow kLimitRows[] = {{redis::kKdbLimit.name, KdbLimit},
-                                      {redis::kKdbPutBack.name, KdbPutBack}};
+                                      {redis::kKdbPutBack.name, KdbPutBack},
+                                      {redis::kKdbUnpop.name, KdbUnpop}};
 
 }  // namespace
 

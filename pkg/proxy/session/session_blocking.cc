@@ -39,7 +39,7 @@ void Session::Block(const redis::Command& command, ArgSpan args) {
     const std::shared_ptr<Connection> connection = weak.lock();
     if (connection != nullptr && connection->session().Unblock(number, reply, since)) return;
     home.WithWaiters(
-        [request, reply](blocking::Waiters& waiters) { waiters.PutBack(*request, reply); });
+        [request, reply](blocking::Waiters& waiters) { waiters.PutBack(request, reply); });
   };
   auto done = [&executor = thread_.executor(), deliver](std::string reply, Clock::Duration since) {
     executor.Post([deliver, reply = std::move(reply), since] { deliver(reply, since); });

@@ -1,4 +1,4 @@
-// The internal commands for databases with a limit.
+// The internal commands for databases with a limit, and the put-backs that pass it.
 #pragma once
 
 #include "pkg/redis/table/row.h"
@@ -22,5 +22,18 @@ inline constexpr Command kKdbPutBack =
         .Is(kNeedsSavepoint)
         .Doc("", "ttl_ms command key argument [argument ...]",
              "Returns the elements that were popped for a client that has left");
+
+// As kdb.putback, and a full disk does not refuse it either. `rev` is the group's rev after the
+// pop, or 0 if that is not known. It does nothing and replies 0 if a flush has come since.
+inline constexpr Command kKdbUnpop =
+    kInternal.Write("kdb.unpop", -6, Key(4, kRW | kInsert))
+        .Level(kWaiterLevel)
+        .Is(kNeedsSavepoint)
+        .Doc("", "rev ttl_ms command key argument [argument ...]",
+             "Undoes the pop of a client that has left, unless the key was flushed");
+
+inline bool IsPutBack(const Command& command) {
+  return &command == &kKdbUnpop || &command == &kKdbPutBack;
+}
 
 }  // namespace kdb::redis

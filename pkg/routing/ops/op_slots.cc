@@ -8,6 +8,7 @@
 #include "pkg/redis/databases.h"
 #include "pkg/redis/one_group.h"
 #include "pkg/redis/parse.h"
+#include "pkg/redis/table/internal_commands.h"
 #include "pkg/routing/router_errors.h"
 #include "pkg/shard/database.h"
 #include "pkg/wire/limits.h"
@@ -41,6 +42,14 @@ void AddDatabases(redis::DatabaseSet databases, ShardOp& op) {
   for (uint8_t database = 1; databases.any() && database < redis::kDatabases; ++database) {
     if (databases[database]) op.AddSlot(shard::SlotOfDatabase(database));
   }
+}
+
+// The try of a blocked client ends with a command that no client can name. Its keys need not stay
+// in one group.
+const redis::Command* TriedPop(const Transaction& transaction) {
+  const std::vector<QueuedCommand>& commands = transaction.commands;
+  const bool is_try = commands.size() == 2 && commands[1].command == &redis::kKdbWatch;
+  return is_try ? commands[0].command : nullptr;
 }
 
 }  // namespace
@@ -80,7 +89,7 @@ std::string OpSlots::OfTransaction(ShardOp& op) {
     if (redis::NeedsOneGroup(*queued.command, args, queued.database)) {
       needs_one_group = queued.command->name;
     }
-    if (!positions_.empty()) {
+    if (!positions_.empty() && queued.command != &redis::kKdbWatch) {
       last_key = args[static_cast<size_t>(positions_.back())];
       if (first_key.empty()) first_key = args[static_cast<size_t>(positions_.front())];
     }
@@ -95,7 +104,9 @@ std::string OpSlots::OfTransaction(ShardOp& op) {
     metrics_.cross_slot_atomic.Increment();
     tally_.CountOneGroup(needs_one_group, /*in_transaction=*/true);
   } else if (op.slots.size() > 1) {
-    CountCrossSlot("exec", /*atomic=*/true, first_key, last_key);
+    const redis::Command* pop = TriedPop(transaction);
+    CountCrossSlot(pop == nullptr ? "exec" : pop->name, /*atomic=*/pop == nullptr, first_key,
+                   last_key);
   }
   return {};
 }

@@ -38,12 +38,18 @@ void Consumer::Step() {
   Block(pool, std::move(args));
 }
 
-// Nobody else pops from this key, so nothing hides a lost signal. The key is new, and the push
-// often races with its registration. It is not in database 0, whose size the other clients check.
-void Consumer::AwaitReply() {
+// The key is not in database 0, whose size the other clients check.
+QueueKey Consumer::BlockOnNewKey() {
   const auto database = static_cast<uint8_t>(1 + random_.Uniform(redis::kDatabases - 1));
-  const QueueKey key{{database, random_.OneIn(2)}, fmt::format("{}.{}", name_, ++replies_)};
+  QueueKey key{{database, random_.OneIn(2)}, fmt::format("{}.{}", name_, ++replies_)};
   Block(key.pool, {key.pool.lists ? "blpop" : "bzpopmin", key.name, "0"});
+  return key;
+}
+
+// Nobody else pops from the key, so nothing hides a lost signal. The push often races with the
+// key's registration.
+void Consumer::AwaitReply() {
+  const QueueKey key = BlockOnNewKey();
   const auto delay = UpTo(std::chrono::milliseconds(random_.OneIn(4) ? 500 : 10));
   world_.loop.After(delay, [this, key] {
     if (!stopped()) ask_(key);
@@ -85,7 +91,7 @@ void Consumer::Leave() {
 }
 
 void Consumer::OnReply(const BlockedRef& call, const std::string& bytes) {
-  if (call != call_) return proxy_.blocked().waiters().PutBack(*call->request, bytes);
+  if (call != call_) return proxy_.blocked().waiters().PutBack(call->request, bytes);
   call_ = nullptr;
   const resp::Reply reply = Read(call->args, bytes);
   if (blocking::FoundNothing(bytes)) return CheckTimeWasUp(*call);

@@ -25,6 +25,8 @@ class Consumer final : public QueueUser {
   // These two are for a blocked consumer.
   bool has_timeout() const { return call_->request->timeout_ms() != 0; }
   std::vector<QueueKey> AwaitedKeys() const;
+  // Waits without a timeout for a key that no other client uses.
+  QueueKey BlockOnNewKey();
   // Closes its connection, if it is blocked.
   void Leave();
 

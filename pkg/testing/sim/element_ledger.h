@@ -5,6 +5,7 @@
 #include <compare>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -19,7 +20,7 @@ struct Pool {
   friend auto operator<=>(const Pool&, const Pool&) = default;
 };
 
-// Elements are unique. Not thread-safe.
+// Elements are unique, and begin with "[". Not thread-safe.
 class ElementLedger {
  public:
   // A push is sent at time `now`. Its outcome is unknown until one of the next two calls.
@@ -30,9 +31,16 @@ class ElementLedger {
   void Moved(std::string_view element) { ++entries_[std::string(element)].moves; }
   void Delivered(std::string_view element);
 
-  // It may be lost: its proxy was killed while it held it, or could not put it back.
+  // A group has executed a batch with this wire::BatchReply, which names the elements of its pops.
+  // The same reply may be noted any number of times.
+  void Logged(std::string_view batch_reply);
+  // The reply of a pop has brought it to its proxy's waiters.
+  void Received(std::string_view element) { ++entries_[std::string(element)].received; }
+
+  // It may be lost: its proxy was killed while it held it, or its put-back has no known outcome.
   void Excuse(std::string_view element) { entries_[std::string(element)].excused = true; }
-  // A pop of unknown outcome may have taken up to `elements`.
+  // A pop of unknown outcome may have taken up to `elements`. That explains only the loss of an
+  // element that the log has popped more often than proxies have received it.
   void Doubt(Pool pool, uint64_t elements = 1) { doubts_[pool] += elements; }
 
   uint64_t deliveries() const { return deliveries_; }
@@ -48,6 +56,8 @@ class ElementLedger {
     bool possible = false;  // its push may have been executed
     bool pushed = false;    // its push was acknowledged
     bool excused = false;
+    std::set<size_t> pops = {};  // in the log; each is a hash of its reply and its place there
+    size_t received = 0;
     int moves = 0;
     int deliveries = 0;
   };

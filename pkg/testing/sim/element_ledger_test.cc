@@ -47,14 +47,28 @@ TEST_F(ElementLedgerTest, APushOfUnknownOutcomeMayOrMayNotDeliver) {
 }
 
 TEST_F(ElementLedgerTest, EachLossNeedsAReason) {
-  for (const char* element : {"a", "b", "c"}) Push(element);
-  ledger_.Moved("c");
-  ledger_.Excuse("a");
+  for (const char* element : {"[a]", "[b]", "[c]"}) Push(element);
+  ledger_.Logged("*2\r\n$1\r\nq\r\n$3\r\n[b]\r\n*2\r\n$1\r\nq\r\n$3\r\n[c]\r\n");
+  ledger_.Moved("[c]");
+  ledger_.Excuse("[a]");
   ledger_.Doubt(kPool);
   ledger_.Doubt({.database = 3, .lists = false});
   EXPECT_THAT(ledger_.Check(kOfferedAt - 1), ElementsAre(StartsWith("elements were lost: 2 ")));
   EXPECT_THAT(ledger_.Check(/*flushed=*/kOfferedAt), IsEmpty());
   ledger_.Doubt(kPool);
+  EXPECT_THAT(ledger_.Check(0), IsEmpty());
+}
+
+TEST_F(ElementLedgerTest, APopOfUnknownOutcomeExcusesOnlyTheElementThatItTook) {
+  const std::string pop = "*2\r\n$1\r\nq\r\n$3\r\n[a]\r\n";
+  Push("[a]");
+  ledger_.Doubt(kPool);
+  ledger_.Logged("the reply of a move: $3\r\n[a]\r\n");
+  EXPECT_THAT(ledger_.Check(0), ElementsAre(StartsWith("elements were lost: [a]")));
+  for (int replica = 0; replica < 3; ++replica) ledger_.Logged("first" + pop);
+  ledger_.Received("[a]");
+  EXPECT_THAT(ledger_.Check(0), ElementsAre(StartsWith("elements were lost: [a]")));
+  ledger_.Logged("second" + pop);
   EXPECT_THAT(ledger_.Check(0), IsEmpty());
 }
 

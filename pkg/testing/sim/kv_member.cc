@@ -6,6 +6,7 @@
 #include "pkg/storage/write_buffer.h"
 #include "pkg/testing/engine/cold_engine.h"
 #include "pkg/testing/sim/meta_member.h"
+#include "pkg/testing/sim/pop_watch.h"
 
 namespace kdb::sim {
 namespace {
@@ -40,6 +41,7 @@ std::unique_ptr<storage::Engine> KvMember::OpenEngine(storage::Engine& disk) {
                                             .value_ranges = kv::ShardState::ValueRanges()},
                                            machine().thread(SimMachine::kBackground));
   if (world().scenario.cold) engine = MakeCold(std::move(engine));
+  if (world().scenario.queues) engine = WatchPops(world().elements, std::move(engine));
   if (!world().scenario.shares_slots() && !world().scenario.backups) return engine;
   return std::make_unique<SlotWatchedEngine>(world().slots, self_.gid, std::move(engine));
 }
@@ -72,6 +74,11 @@ absl::StatusOr<std::unique_ptr<member::Replica>> KvMember::StartReplica(
   options.disk = &disk_gauge_;
   options.prefetch_threads = machine().workers();
   if (world().scenario.limits) options.limits_thread = &machine().thread(SimMachine::kBackground);
+  if (world().scenario.queues) {
+    signals_.emplace(machine().thread(SimMachine::kBackground),
+                     [this] { return replica_->LeaderAddress(); });
+    options.awaited = &signals_->feeds().broker().awaited();
+  }
   KDB_ASSIGN_OR_RETURN(
       auto replica, server::KvReplica::Start(options, birth_, self_.id, env, machine().workers()));
   replica_ = replica.get();
@@ -87,11 +94,7 @@ absl::StatusOr<std::unique_ptr<member::Replica>> KvMember::StartReplica(
     StartMover();
   }
   if (world().scenario.moves) broker_.emplace(machine().thread(SimMachine::kBackground));
-  if (world().scenario.queues) {
-    signals_.emplace(machine().thread(SimMachine::kBackground),
-                     [this] { return replica_->LeaderAddress(); });
-    replica_->state().SetMessageListener(&*signals_);
-  }
+  if (world().scenario.queues) replica_->state().SetMessageListener(&*signals_);
   return replica;
 }
 

@@ -19,6 +19,37 @@ void Producer::Reply(const QueueKey& key) {
   Push(key, elements);
 }
 
+std::shared_ptr<const Producer::TakenPush> Producer::PushAndTake(const QueueKey& key) {
+  auto as_script = [](Words args) {
+    args.insert(args.begin(), {"eval", "return redis.call(ARGV[1], KEYS[1], unpack(ARGV, 3))", "1",
+                               std::string(args[1])});
+    return args;
+  };
+  const Words elements = NewElements(1);
+  world_.elements.Offered(elements.front(), key.pool, world_.loop.Now().count());
+  const std::vector<Words> takers = {
+      {"del", key.name},
+      {"pexpire", key.name, "1"},
+      {key.pool.lists ? "rpop" : "zpopmax", key.name},
+      {key.pool.lists ? "ltrim" : "zremrangebyscore", key.name, key.pool.lists ? "1" : "0", "9"}};
+  const Words& taker = takers[random_.Uniform(takers.size())];
+  std::vector<Words> pipeline = {PushCommand(key, elements), taker};
+  for (Words& command : pipeline) {
+    if (random_.OneIn(3)) command = as_script(std::move(command));
+  }
+  const auto push = std::make_shared<TakenPush>(TakenPush{taker.front()});
+  auto on_reply = [push, replies = std::make_shared<int>()](const resp::Reply& reply) {
+    if (++*replies == 1) push->failed = IsError(reply);
+  };
+  // This write tells the proxy the group's log time. No op is held near its deadline, and an old
+  // estimate could put the deadline there.
+  Send(key.pool.database, {"del", key.name},
+       [this, database = key.pool.database, pipeline, on_reply](const resp::Reply&) {
+         SendPipeline(database, pipeline, on_reply);
+       });
+  return push;
+}
+
 std::vector<QueueKey> Producer::UnreadReplies() const {
   std::vector<QueueKey> keys;
   for (const auto& [key, element] : replies_) {

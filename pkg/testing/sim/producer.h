@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -18,6 +19,13 @@ class Producer final : public QueueUser {
 
   // Pushes one element to a key that only one consumer waits for.
   void Reply(const QueueKey& key);
+  struct TakenPush {
+    std::string taker;    // the name of the later command
+    bool failed = false;  // the push has got an error
+  };
+  // Pushes one element, and takes it away with the next command of the same pipeline. The result is
+  // shared with the callbacks of the replies.
+  std::shared_ptr<const TakenPush> PushAndTake(const QueueKey& key);
   // The keys of Reply that may still have their element.
   std::vector<QueueKey> UnreadReplies() const;
 

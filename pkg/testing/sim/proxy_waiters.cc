@@ -56,7 +56,10 @@ routing::ReplyDone ProxyWaiters::WatchPop(Pool pool, routing::ReplyDone done) {
   return [this, pop = std::move(pop), done = std::move(done)](routing::Reply answer) mutable {
     const resp::Reply reply = resp::ReadReply(answer.bytes).value();
     if (answer.kind == routing::ReplyKind::kUnknown) parts_.world.elements.Doubt(*pop);
-    if (!reply.elements.empty()) held_.emplace(reply.elements.at(1).text);
+    if (!reply.elements.empty()) {
+      held_.emplace(reply.elements.at(1).text);
+      parts_.world.elements.Received(reply.elements.at(1).text);
+    }
     pop.reset();
     done(std::move(answer));
   };
@@ -64,18 +67,17 @@ routing::ReplyDone ProxyWaiters::WatchPop(Pool pool, routing::ReplyDone done) {
 
 routing::ReplyDone ProxyWaiters::WatchPutBack(const redis::Command& command, std::string element,
                                               routing::ReplyDone done) {
-  return [this, retries = &command == &redis::kKdbPutBack, element = std::move(element),
+  return [this, patient = redis::IsPutBack(command), element = std::move(element),
           done = std::move(done)](routing::Reply reply) mutable {
     World& world = parts_.world;
-    // An older group lacks kdb.putback. The proxy keeps the element, and sends a plain push.
-    if (retries && reply.kind == routing::ReplyKind::kNeedsUpgrade) return done(std::move(reply));
-    Release(element);
-    if (reply.bytes.starts_with(':')) ++world.put_backs;
-    const bool failed = reply.kind == routing::ReplyKind::kUnknown ||
-                        reply.kind == routing::ReplyKind::kTimeout ||
-                        reply.kind == routing::ReplyKind::kNeedsUpgrade;
-    world.trace.Note("waiters", "{} {:.20}", failed ? "cannot put back" : "put back", element);
-    if (failed) world.elements.Excuse(element);
+    const bool ran = reply.bytes.starts_with(':');
+    // Only the plain push for an old group may end at its deadline. Others need a lost session.
+    const bool unknown = reply.kind == routing::ReplyKind::kUnknown &&
+                         !(patient && reply.bytes.starts_with("-UNKNOWN no answer"));
+    world.trace.Note("waiters", "{} {:.20}", ran ? "put back" : "cannot put back", element);
+    if (ran) ++world.put_backs;
+    if (unknown) world.elements.Excuse(element);
+    if (ran || unknown) Release(element);
     done(std::move(reply));
   };
 }

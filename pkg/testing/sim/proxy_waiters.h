@@ -37,6 +37,8 @@ class ProxyWaiters final : private blocking::Shards, private pubsub::Uplink {
   void Follow(const routing::ShardOp& op) { waiters_.Follow(op, {*this}); }
   // A popped element has reached its client.
   void Deliver(const std::string& element);
+  // Whether some popped element is neither delivered nor put back yet.
+  bool holds_elements() const { return !held_.empty(); }
 
  private:
   void Submit(const redis::Command& command, const std::vector<std::string_view>& args,

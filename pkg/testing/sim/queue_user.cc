@@ -42,17 +42,22 @@ void QueueUser::ScheduleStep() {
 }
 
 void QueueUser::Send(uint8_t database, Words args, Then then) {
+  SendPipeline(database, {std::move(args)}, std::move(then));
+}
+
+void QueueUser::SendPipeline(uint8_t database, std::vector<Words> commands, Then then) {
   if (!proxy_.running()) return;
-  proxy_.executor().Post([this, database, args = std::move(args), then = std::move(then)] {
-    world_.trace.Note(name_, "database {}: {:.20}", database, fmt::join(args, " "));
-    auto order = std::make_unique<routing::ClientHandle>();
-    routing::ClientHandle& client = *order;
-    proxy_.router().Submit(*redis::FindCommand(args[0]), {args.begin(), args.end()},
-                           {resp::Version::kResp2, database}, client,
-                           [this, args, then, order = std::move(order)](const std::string& bytes) {
-                             const resp::Reply reply = Read(args, bytes);
-                             if (then) then(reply);
-                           });
+  proxy_.executor().Post([this, database, commands = std::move(commands), then = std::move(then)] {
+    const auto order = std::make_shared<routing::ClientHandle>();  // lives until the last reply
+    for (const Words& args : commands) {
+      world_.trace.Note(name_, "database {}: {:.20}", database, fmt::join(args, " "));
+      proxy_.router().Submit(*redis::FindCommand(args[0]), {args.begin(), args.end()},
+                             {resp::Version::kResp2, database}, *order,
+                             [this, args, then, order](const std::string& bytes) {
+                               const resp::Reply reply = Read(args, bytes);
+                               if (then) then(reply);
+                             });
+    }
   });
 }
 

@@ -47,6 +47,8 @@ class QueueUser {
   // Sends a command on a connection of its own. `then` is not called if the proxy is killed first.
   using Then = std::function<void(const resp::Reply&)>;
   void Send(uint8_t database, Words args, Then then = {});
+  // Sends commands on one connection, without waiting for their replies.
+  void SendPipeline(uint8_t database, std::vector<Words> commands, Then then = {});
 
  protected:
   virtual void Step() = 0;

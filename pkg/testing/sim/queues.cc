@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "pkg/base/check.h"
+#include "pkg/redis/databases.h"
+#include "pkg/shard/database.h"
 #include "pkg/testing/sim/kv_member.h"
 
 namespace kdb::sim {
@@ -16,6 +18,7 @@ constexpr uint64_t kConsumersPerProxy = 4;
 constexpr std::chrono::seconds kQueueLimit{30};
 constexpr std::chrono::milliseconds kLookEvery{500};
 constexpr uint64_t kCalmDeliveries = 20;
+constexpr int kShortLivedPushes = 4;
 constexpr uint64_t kAllElements = 1'000'000;
 
 }  // namespace
@@ -87,6 +90,7 @@ bool Queues::Finish(const std::vector<Call>& calls) {
   Stop();
   if (!NoneSleeps()) return false;
   DismissConsumers();
+  for (int i = 0; i < kShortLivedPushes && world_.problems.empty(); ++i) CheckShortLivedPush();
   Audit();
   EmptyAll();
   int64_t flushed = -1;
@@ -106,10 +110,42 @@ void Queues::DismissConsumers() {
     return std::ranges::all_of(cluster_.proxies(),
                                [](const auto& proxy) { return proxy->router().idle(); });
   };
+  auto holds = [](const auto& proxy) { return proxy->blocked().holds_elements(); };
   for (int round = 0; round < 2; ++round) {
     world_.loop.RunFor(std::chrono::milliseconds(1));  // for posted tasks
     if (!world_.loop.RunUntil(idle, kQueueLimit)) world_.Problem("a router does not come to rest");
   }
+  if (!world_.loop.RunUntil([&] { return std::ranges::none_of(cluster_.proxies(), holds); },
+                            kQueueLimit)) {
+    world_.Problem("elements were lost: a proxy has not put one back");
+  }
+}
+
+// A client counts as blocked once the leader knows of its key.
+void Queues::CheckShortLivedPush() {
+  Random& random = world_.loop.random();
+  Consumer& consumer = *consumers_[random.Uniform(consumers_.size())];
+  const QueueKey key = consumer.BlockOnNewKey();
+  const std::string name =
+      redis::SignalName(key.pool.database, key.name,
+                        key.pool.lists ? redis::Awaited::kList : redis::Awaited::kSortedSet);
+  const routing::Router& router = cluster_.proxies().front()->router();
+  auto knows = [&](SimServer* server) {
+    KvMember* member = server->kv();
+    return member != nullptr && member->leads() &&
+           member->self().gid == router.OwnerOf(shard::SlotOfDatabase(key.pool.database)) &&
+           member->signals().feeds().broker().awaited().Has(name,
+                                                            server->machine().clock.Monotonic());
+  };
+  if (!world_.loop.RunUntil([&] { return std::ranges::any_of(cluster_.servers(), knows); },
+                            kQueueLimit)) {
+    return world_.Problem("a leader does not learn of a blocked client");
+  }
+  const auto push = producers_[random.Uniform(producers_.size())]->PushAndTake(key);
+  if (!world_.loop.RunUntil([&] { return push->failed || !consumer.blocked(); }, kQueueLimit)) {
+    world_.Problem(fmt::format("a waiter has missed a push that a later {} took", push->taker));
+  }
+  if (push->failed) DismissConsumers();  // log time has stepped forward
 }
 
 void Queues::EmptyAll() {

@@ -43,6 +43,8 @@ class Queues {
   // Describes a consumer that should have a reply by now; empty: there is none.
   std::string FindSleeper();
   void DismissConsumers();
+  // A blocked consumer must get an element that its producer takes away at once.
+  void CheckShortLivedPush();
   void EmptyAll();
   void Empty(const QueueKey& key);
   // Waits for the reply. False: it is an error.

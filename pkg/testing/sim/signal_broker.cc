@@ -27,6 +27,7 @@ void SignalBroker::OnMessages(std::vector<exec::Outbox::Message> messages, uint6
     if (!message.signal) continue;
     signals.emplace_back().set_kind(pubsubpb::SIGNAL);
     signals.back().set_channel(std::move(message.channel));
+    signals.back().set_payload(std::move(message.payload));
   }
   feeds_.broker().Publish(signals);
   if (dropped > 0) feeds_.broker().NoteGap();

@@ -42,6 +42,8 @@ void Stream::SendWrite(std::string batch) {
     replica.Write(batch, [self, &server, &replica](absl::StatusOr<Payload> reply) {
       if (!reply.ok()) return self->ToProxy(LeaderChanged(server.LeaderAddress()));
       if (self->world().scenario.copies) CountSteps(self->world(), reply->view());
+      // A reply may be trimmed before any engine has stored it.
+      if (self->world().scenario.queues) self->world().elements.Logged(reply->view());
       self->TellApplyLevel(replica.apply_level());
       self->ToProxy([reply = *std::move(reply)](routing::ShardLinkHandler& h) {
         h.OnWriteReply(reply.view());

@@ -262,6 +262,10 @@ inline constexpr Mutant kMutants[] = {
      100, "sleeps beside an element", kQueues},
     {"late_element_dropped", "an element that was popped for a client that has left is lost",
      Finder::kCluster, 50, "elements were lost", kQueues},
+    {"put_back_gives_up", "a put-back that has timed out is not sent again", Finder::kCluster, 200,
+     "has not put one back", "queues=1 quiet=0 deadline=700ms gap=150ms"},
+    {"awaited_keys_unmarked", "a later command takes an element from a blocked client",
+     Finder::kCluster, 20, "has missed a push", kQueues},
 
     // Copies in steps.
     {"copy_ignores_changed_source", "a copy mixes pages from before and after a write",
