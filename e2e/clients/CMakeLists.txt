@@ -6,6 +6,7 @@ process_test(redis_benchmark redis_benchmark_test PARALLEL 5)
 
 # These install their libraries from a registry, or need another language.
 process_test(redis_py_locks redis_py_locks_test CLIENTS PARALLEL 10)
+process_test(redis_lock redis_lock_test CLIENTS PARALLEL 10)
 process_test(redis_py_seeds redis_py_seeds_test CLIENTS PARALLEL 5)
 process_test(first_application first_application_test CLIENTS PARALLEL 10)
 process_test(django django_test CLIENTS PARALLEL 5)

@@ -18,6 +18,7 @@ Load = Callable[[int], Step]
 # In STEADY_DATABASES, a load's keys begin with one of these hash tags. LOW and HIGH are in different groups, and MOVED migrates.
 LOW, MOVED, HIGH = TAGS = [f"{{{key_in_slot(slot, 'load')}}}" for slot in (10, 500, 1000)]
 BRIEF = 3  # the database whose keys expire during the test
+FLUSHED = 11  # a database without keys
 STEADY_DATABASES = [number for number in range(16) if number not in (*CACHES, BRIEF)]  # only commands change these
 LIBRARY = "#!lua name=loads\nredis.register_function('count', function(keys) return redis.call('INCR', keys[1]) end)"
 SETUP = [("FUNCTION", "LOAD", LIBRARY), ("ACL", "SETUSER", "clerk", "on", ">clerk-secret", "~*clerk", "+@all")]
@@ -65,6 +66,14 @@ def cross_shard(n: int) -> Step:
             (("EVAL", both, 2, f"{LOW}pair", f"{HIGH}pair"), integer(2 * n))]
 
 
+def waiters(n: int) -> Step:
+    """The key stays registered after the wait, so the leader holds up DEL until the proxy has dropped the key."""
+    key = f"{MOVED}signal".encode()
+    return [(("RPUSH", key, n), b":1"), (("BLPOP", f"{LOW}no-signal", key, 0), [key, b"%d" % n]),
+            (("BLPOP", key, 0.01), None), (("RPUSH", key, n), b":1"), (("DEL", key), b":1"),
+            (("SELECT", FLUSHED), OK), (("FLUSHDB",), OK), (("SELECT", 0), OK)]
+
+
 def users(n: int) -> Step:
     return [(("AUTH", "clerk", "clerk-secret"), OK), (("INCR", f"{HIGH}clerk"), integer(n)), (("SET", "forbidden", n), b"-NOPERM")]
 
@@ -75,4 +84,4 @@ def limits(n: int) -> Step:
             (("SELECT", QUEUE), OK), (("SET", "refused", n), b"-OOM")]
 
 
-LOADS: list[Load] = [strings, collections, streams, expiry, scripts, cross_shard, users, limits]
+LOADS: list[Load] = [strings, collections, streams, expiry, scripts, cross_shard, waiters, users, limits]
