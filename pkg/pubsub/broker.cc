@@ -113,6 +113,7 @@ void Broker::Close(Feed* feed) {
 }
 
 void Broker::DropInterests(const Feed& feed) {
+  awaited_.Drop(&feed);
   for (size_t kind = 0; kind < kKinds; ++kind) {
     absl::erase_if(topics_[kind], [&](auto& topic) {
       Takers& takers = topic.second;
@@ -244,6 +245,9 @@ void Broker::CountSubscribers(size_t kind, const std::string& name, const Takers
 
 void Broker::SetInterest(Feed& feed, const pubsubpb::Interest& interest) {
   if (!pubsubpb::Kind_IsValid(interest.kind())) return;  // of a later release
+  if (interest.kind() == pubsubpb::SIGNAL) {
+    awaited_.Set(&feed, interest.name(), interest.subscribers() > 0);
+  }
   Topics& topics = topics_[interest.kind()];
   if (interest.subscribers() > 0) {
     Takers& takers = topics[interest.name()];

@@ -9,6 +9,7 @@
 #include "pkg/exec/keyspace/database.h"
 #include "pkg/exec/keyspace/deletion_notes.h"
 #include "pkg/exec/keyspace/watch.h"
+#include "pkg/exec/limits/last_flushes.h"
 #include "pkg/exec/outbox.h"
 #include "pkg/redis/databases.h"
 #include "pkg/redis/parse.h"
@@ -141,6 +142,7 @@ absl::Status Flush(Call& call) {
     if (call.env.outbox != nullptr)
       call.env.outbox->Signal(database, redis::kFlushedKey, redis::Awaited::kStream);
   }
+  KDB_RETURN_IF_ERROR(NoteFlush(call.env, databases));
   return call.ReplyOk();
 }
 
