@@ -2,12 +2,14 @@
 
 #include <algorithm>
 #include <functional>
+#include <set>
 #include <utility>
 
 #include "pkg/base/mutant.h"
 #include "pkg/kv/awaited_keys.h"
 #include "pkg/redis/command.h"
 #include "pkg/redis/databases.h"
+#include "pkg/wire/limits.h"
 
 namespace kdb::server {
 namespace {
@@ -80,17 +82,21 @@ WaiterGate::Marks WaiterGate::Mark(std::string_view batch, int64_t log_time_ms,
   if (marks.empty()) return marks;
   wire::BatchBuilder builder;
   for (const wire::Op& op : decoded->ops) builder.AddOp(op);
-  *rewritten = builder.Finish(decoded->header);
+  std::string marked(builder.Finish(decoded->header));
+  // A longer entry would not fit into a frame to the followers.
+  if (marked.size() > wire::kMaxBatchBytes) return {};
+  *rewritten = std::move(marked);
   return marks;
 }
 
 std::vector<wire::Watch> WaiterGate::FindAwaited(const wire::Op& op, Clock::Duration now,
                                                  std::vector<std::string>& names) const {
   std::vector<wire::Watch> keys;
+  std::set<std::string> found;
   auto look = [&](std::string_view key, uint8_t database) {
     for (const redis::Awaited type : {redis::Awaited::kList, redis::Awaited::kSortedSet}) {
       std::string name = redis::SignalName(database, key, type);
-      if (!awaited_->Has(name, now)) continue;
+      if (!awaited_->Has(name, now) || !found.insert(name).second) continue;
       names.push_back(std::move(name));
       keys.push_back(kv::MarkOf(key, database, type));
     }

@@ -6,6 +6,7 @@
 #include "pkg/kv/awaited_keys.h"
 #include "pkg/redis/words.h"
 #include "pkg/testing/manual.h"
+#include "pkg/wire/limits.h"
 
 namespace kdb::server {
 namespace {
@@ -69,6 +70,15 @@ TEST_F(WaiterGateTest, MarksOnlyAwaitedKeysOfCommandsThatMayTakeElements) {
                            "eval text 0 q", "lpop", "nosuch q"}) {
     EXPECT_EQ(Marked(line), "") << line;
   }
+}
+
+TEST_F(WaiterGateTest, MarksAKeyOnceAndLetsNoBatchOutgrowItsLimit) {
+  EXPECT_EQ(Marked("del q q q"), "q");
+  const std::string long_key(1 << 20, 'k');
+  Await(&first_feed_, long_key);
+  const std::string script = "eval text 1 " + long_key + " ";
+  EXPECT_EQ(Marked(script + "x").size(), long_key.size());
+  EXPECT_EQ(Marked(script + std::string(wire::kMaxBatchBytes - (3 << 19), 'x')).size(), 0U);
 }
 
 TEST_F(WaiterGateTest, IsIdleWithoutBlockedClients) {
