@@ -1,5 +1,6 @@
 """A function costs the same CPU in a large library as in a small one, and RQ's script empties a queue of 100,000 jobs."""
 
+import statistics
 import time
 
 from e2e.harness import instrumented, run
@@ -37,18 +38,19 @@ def cpu_ns(cluster):
 def functions(test, cluster, client):
     for name, *sizes in LIBRARIES:
         expect("a load", client.run("FUNCTION", "LOAD", library(name, *sizes)), name.encode())
-    least, calls = {}, 0
-    for _ in range(7):  # other work only adds to the CPU time, so the least counts
+    took, calls = {name: [] for name, *_ in LIBRARIES}, 0
+    for _ in range(7):
         for name, *_ in LIBRARIES:
             before = cpu_ns(cluster)
             for _ in range(20):
                 calls += 100
                 expect("a call", client.pipeline([("FCALL", f"{name}0", 1, "calls")] * 100)[-1], b":%d" % calls)
-            took = (cpu_ns(cluster) - before) / 2000
-            least[name] = min(took, least.get(name, took))
-    test.say(f"CPU of a call on three replicas, in ns: {least}")
-    if max(least.values()) > MOST_OVER_SMALL * least["small"]:
-        raise Failure(f"a call pays for its library: {least}")
+            took[name].append((cpu_ns(cluster) - before) // 2000)
+    test.say(f"CPU of a call on three replicas, in ns: {took}")
+    # Other work on the machine can double the CPU time, so only neighbouring samples are comparable.
+    ratios = {name: statistics.median(ns / small for ns, small in zip(samples, took["small"])) for name, samples in took.items()}
+    if max(ratios.values()) > MOST_OVER_SMALL:
+        raise Failure(f"a call pays for its library: {ratios}")
 
 
 def large_queue(client):
