@@ -11,6 +11,7 @@
 #include "operator/simulation/sharing.h"
 #include "operator/simulation/storage.h"
 #include "operator/tasks/pods.h"
+#include "operator/tasks/roster.h"
 
 namespace kdb::simulation {
 namespace {

@@ -10,6 +10,7 @@
 #include "operator/simulation/pods.h"
 #include "operator/tasks/jobs.h"
 #include "operator/tasks/pods.h"
+#include "operator/tasks/roster.h"
 
 namespace kdb::simulation {
 namespace {
