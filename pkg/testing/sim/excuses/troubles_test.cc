@@ -22,6 +22,7 @@ class TroublesTest : public ::testing::Test {
   static Scenario TwoGroups() {
     Scenario scenario;
     scenario.shards = 2;
+    scenario.rounds = scenario.bank = true;  // otherwise no watch follows the groups' states
     scenario.spare_servers = 0;
     scenario.faults = {Fault::kClock};
     return scenario;
