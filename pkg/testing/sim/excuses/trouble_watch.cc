@@ -30,11 +30,15 @@ void TroubleWatch::Look() {
   for (const ServerGroup* group : ShardGroups()) all_serve &= Serves(*group);
   NoteService(all_serve);
   const Time now = world_.loop.Now();
-  NoteSince(IsUpgraded(), now, world_.troubles.upgraded_since);
+  // A proxy learns of a new feature version from the leader, so only once the groups serve.
+  NoteSince(IsUpgraded(), now, raised_since_);
+  const bool known = raised_since_ && world_.troubles.served_at >= *raised_since_ + kSearchTime;
+  NoteSince(known, now, world_.troubles.upgraded_since);
   if (!world_.scenario.Has(Fault::kClock)) return;
-  // A member believes a clock only after it has settled, also one that is right again.
+  // A member believes a clock only after it has settled, also one that is right again. The groups
+  // do not follow at the same moment, so the last one gets as much time again.
   if (!ClocksAreInStep()) clocks_parted_at_ = now;
-  NoteSince(now > clocks_parted_at_ + SettledClock::kSettleTime, now,
+  NoteSince(now > clocks_parted_at_ + 2 * SettledClock::kSettleTime, now,
             world_.troubles.in_step_since);
 }
 

@@ -43,6 +43,7 @@ class TroubleWatch {
   // An outage lasts until the proxies have had the time to recover from it.
   std::optional<Time> outage_since_ = Time(0);
   Time served_since_{0};
+  std::optional<Time> raised_since_;
   Time clocks_parted_at_{0};
 };
 

@@ -39,7 +39,8 @@ struct Troubles {
   // The newest time at which all shard groups served, and all proxies had had the time to find
   // the leaders.
   Time served_at{0};
-  // Since then, all shard groups have had one feature version, which has all commands.
+  // Since then, all shard groups have had one feature version, which has all commands. The
+  // proxies have had the time to learn that.
   std::optional<Time> upgraded_since;
   // Since then, the clocks and the log times of all shard groups have agreed.
   std::optional<Time> in_step_since;

@@ -74,7 +74,7 @@ TEST_F(TroublesTest, ACommandIsTooNewOnlyBeforeTheUpgradeHasEnded) {
 }
 
 TEST_F(TroublesTest, OnlyAGroupsMajorityOfWrongClocksIsAnExcuse) {
-  Pass(seconds(10));
+  Pass(seconds(15));
   cluster_.shard().servers()[0]->machine().clock.JumpWall(5000);
   EXPECT_FALSE(ExcusesSkew(Pass(seconds(1))));
   cluster_.shard().servers()[1]->machine().clock.JumpWall(5000);
