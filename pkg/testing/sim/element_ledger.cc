@@ -34,7 +34,7 @@ bool ElementLedger::WasDelivered(const std::string& element) const {
   return entries_.at(element).deliveries > 0;
 }
 
-std::vector<std::string> ElementLedger::Check(int64_t flushed) const {
+std::vector<std::string> ElementLedger::Check(int64_t flushed, bool sees_all_pops) const {
   std::vector<std::string> problems;
   std::map<Pool, std::vector<std::string_view>> lost;
   for (const auto& [element, entry] : entries_) {
@@ -43,7 +43,7 @@ std::vector<std::string> ElementLedger::Check(int64_t flushed) const {
     } else if (!entry.possible && entry.deliveries + entry.moves > 0) {
       problems.push_back(fmt::format("element {:.20} was delivered, but never pushed", element));
     } else if (entry.pushed && entry.deliveries == 0 && !entry.excused && entry.offered > flushed) {
-      if (entry.pops.size() > entry.received) {
+      if (entry.pops.size() > entry.received || !sees_all_pops) {
         lost[entry.pool].push_back(element);
         continue;
       }

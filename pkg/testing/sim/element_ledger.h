@@ -46,8 +46,9 @@ class ElementLedger {
   uint64_t deliveries() const { return deliveries_; }
   bool WasDelivered(const std::string& element) const;
   // Returns the violations, once all queues are empty. A FLUSHALL may have deleted the elements
-  // that were offered until `flushed`.
-  std::vector<std::string> Check(int64_t flushed) const;
+  // that were offered until `flushed`. Without `sees_all_pops`, Logged may have missed a pop, and
+  // a doubt explains the loss of any element of its pool.
+  std::vector<std::string> Check(int64_t flushed, bool sees_all_pops = true) const;
 
  private:
   struct Entry {

@@ -72,5 +72,12 @@ TEST_F(ElementLedgerTest, APopOfUnknownOutcomeExcusesOnlyTheElementThatItTook) {
   EXPECT_THAT(ledger_.Check(0), IsEmpty());
 }
 
+TEST_F(ElementLedgerTest, APopThatTheRunMayHaveMissedStillNeedsADoubt) {
+  Push("[a]");
+  EXPECT_THAT(ledger_.Check(0, /*sees_all_pops=*/false), ElementsAre(StartsWith("elements were")));
+  ledger_.Doubt(kPool);
+  EXPECT_THAT(ledger_.Check(0, /*sees_all_pops=*/false), IsEmpty());
+}
+
 }  // namespace
 }  // namespace kdb::sim

@@ -99,7 +99,12 @@ bool Queues::Finish(const std::vector<Call>& calls) {
       flushed = std::max(flushed, call.ret);
     }
   }
-  for (std::string& problem : world_.elements.Check(flushed)) world_.Problem(std::move(problem));
+  // If a session expires in the apply round of its pop, the reply never reaches the engine.
+  const bool sees_all_pops =
+      world_.scenario.replica.expiry.session_silence >= ReplicaDefaults().expiry.session_silence;
+  for (std::string& problem : world_.elements.Check(flushed, sees_all_pops)) {
+    world_.Problem(std::move(problem));
+  }
   return world_.problems.empty();
 }
 
