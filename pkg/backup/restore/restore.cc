@@ -223,14 +223,13 @@ class Restorer {
     return absl::OkStatus();
   }
 
-  // The records of a finalized cluster need groups that are finalized, too. A group learns that
-  // from its catalog, a moment after its birth.
+  // A new group takes no import until its leader has heard from all members. The records of a
+  // finalized cluster also need finalized groups, which learn that from their catalog.
   absl::Status AwaitFeatureVersion(ImportTarget& target) {
     const shard::FeatureVersions needed = NeededRelease();
-    if (needed.meta <= shard::kRelease08.meta) return absl::OkStatus();
     KDB_ASSIGN_OR_RETURN(const metapb::QueryReply now, meta_.Query(kChangeTimeout));
     // Meta is behind only if one of its servers restarted in the cluster's first moment.
-    if (now.catalog().apply_level() < needed.meta)
+    if (needed.meta > shard::kRelease08.meta && now.catalog().apply_level() < needed.meta)
       KDB_RETURN_IF_ERROR(meta_.FinalizeUpgrade(kChangeTimeout));
     const wire::Import question{.move = kRestoreMove, .level = needed.groups};
     const Clock::Duration deadline = clock_.Monotonic() + kRaisePatience;
@@ -253,8 +252,8 @@ class Restorer {
     if (assigned_.none()) KDB_RETURN_IF_ERROR(RestoreUsers());
     KDB_ASSIGN_OR_RETURN(const auto table, Table());
     FrameTarget target(table, options_.tls);
-    KDB_ASSIGN_OR_RETURN(FillPlan plan, Plan(target));
     KDB_RETURN_IF_ERROR(AwaitFeatureVersion(target));
+    KDB_ASSIGN_OR_RETURN(FillPlan plan, Plan(target));
     plan.now_ms = clock_.WallMillis();
     absl::Status filled = Fill(repository_, result_.point, replay_, target, plan);
     if (plan.held_until_ms != 0) {
