@@ -1,4 +1,4 @@
-// Who takes the lines of redis.log: ShardState::SetScriptLog.
+// Receives the lines of redis.log (ShardState::SetScriptLog).
 #pragma once
 
 #include "pkg/exec/scripting/script_log.h"

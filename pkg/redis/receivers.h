@@ -25,7 +25,7 @@ class Receivers {
 
   // Returns nothing if `may_defer` is set and a later entry can have the number.
   std::optional<int64_t> Count(std::string_view channel, bool shard_channel, bool may_defer);
-  // What the next entry needs, if Count has returned nothing since the last call.
+  // Returns the need of the next entry, if Count has returned nothing since the last call.
   Publishers::Need TakeNeed() { return std::exchange(need_, Publishers::Need::kNothing); }
 
  private:
