@@ -31,11 +31,13 @@ uint64_t Flusher::Property(const std::string& name) const {
 }
 
 absl::Status Flusher::AwaitMemory(EngineMetrics& metrics) const {
-  while (patient_) {
+  for (int idle = 0; patient_;) {
     const FlushTracker::State state = flushes_->state();
     if (Property(Properties::kNumImmutableMemTable) < kMostSealed) break;
-    // After an error none runs: the write tells.
-    if (Property(Properties::kNumRunningFlushes) == 0) break;
+    // A due flush may still wait for its thread. After an error no flush begins, and the write
+    // reports that error.
+    idle = Property(Properties::kNumRunningFlushes) == 0 ? idle + 1 : 0;
+    if (idle > (state.errors > resumed_after_ ? 0 : kNotBegunAfter)) break;
     if (!state.shortage.ok()) return state.shortage;
     const auto start = std::chrono::steady_clock::now();
     flushes_->WaitForChange(state, Soon());
