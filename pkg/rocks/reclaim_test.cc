@@ -82,7 +82,7 @@ TEST(ReclaimRangeTest, TheLowestKeysGoWithoutARewriteOfTheOthers) {
   MemoryFileSystem fs;
   fs.SetCapacity(64 << 20);
   Random random(1);
-  const auto engine = *OpenRocksEngine(fs, "/db", {.block_cache_bytes = 1 << 20});
+  auto engine = *OpenRocksEngine(fs, "/db", {.block_cache_bytes = 1 << 20});
   auto batch = engine->NewBatch();
   for (int i = 0; i < 900; ++i) {
     std::string value(10'000, 0);
@@ -92,13 +92,18 @@ TEST(ReclaimRangeTest, TheLowestKeysGoWithoutARewriteOfTheOthers) {
     batch->Clear();
   }
   ASSERT_TRUE(engine->Flush().ok());
+  // A compaction that began on the large disk could fill the small one.
+  engine.reset();
+  ASSERT_TRUE(fs.SyncDir("/db").ok());  // deleted files count until then
   fs.SetCapacity(11'000'000);
+  engine = *OpenRocksEngine(fs, "/db", {.block_cache_bytes = 1 << 20});
   batch->DeleteRange("a", "key4");
   batch->Put("z", "");
   ASSERT_TRUE(engine->Write(*batch).ok() && engine->Flush().ok());
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(60);
   while (engine->ApproximateBytes() > 6'000'000) {
     ASSERT_LT(std::chrono::steady_clock::now(), deadline) << engine->ApproximateBytes();
+    ASSERT_TRUE(fs.SyncDir("/db").ok());
     std::this_thread::yield();
   }
   std::string value;
