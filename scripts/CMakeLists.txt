@@ -14,7 +14,7 @@ set_tests_properties(scripts.dashboards PROPERTIES LABELS unit TIMEOUT ${KDB_TES
 add_test(NAME scripts.alerts COMMAND ${CMAKE_COMMAND} -E env promtool test rules ${CMAKE_SOURCE_DIR}/charts/testdata/alerts_test.yaml
          ${CMAKE_SOURCE_DIR}/charts/testdata/alerts_days_test.yaml)
 set_tests_properties(scripts.alerts PROPERTIES LABELS unit TIMEOUT ${KDB_TEST_SECONDS})
-foreach(script checks command_names dashboards docs_site layering links manual metrics private_names test_limits)
+foreach(script checks command_names dashboard_values dashboards docs_site layering links manual metrics private_names test_limits)
   add_test(NAME scripts.${script}_test COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/${script}_test.py)
   set_tests_properties(scripts.${script}_test PROPERTIES LABELS unit TIMEOUT ${KDB_TEST_SECONDS})
 endforeach()

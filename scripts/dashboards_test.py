@@ -40,7 +40,7 @@ class DashboardsTest(unittest.TestCase):
         self.assertEqual(list(dashboards.dashboard_faults(board, KNOWN)), ["B: no such metric: kdb_x"])
 
     def test_the_first_row_is_open_and_can_turn_red(self) -> None:
-        row = {"type": "row", "title": "Is anything wrong?", "collapsed": False}
+        row: dict[str, Any] = {"type": "row", "title": "Is anything wrong?", "collapsed": False}
         stat = {"type": "stat", "title": "A", "steps": [{"color": "red"}]}
         self.assertEqual(list(dashboards.first_row_faults({"panels": [row, stat]})), [])
         self.assertEqual(list(dashboards.first_row_faults({"panels": [row, row, stat]})), ["no panel of the first row can turn red"])
@@ -63,6 +63,39 @@ class DashboardsTest(unittest.TestCase):
         self.assertEqual(list(dashboards.stat_faults({"fieldConfig": {}, "targets": [{"expr": "sum(kdb_a) or vector(0)"}]})),
                          ["vector() shows a number where there is no data", "needs an instant query, or it shows an old value",
                           "its base colour makes No data green"])
+
+    def test_refuses_the_rate_of_a_gauge(self) -> None:
+        query = "rate(kdb_a_total[1m]) + rate(kdb_b_seconds_count[1m]) + increase(kdb_a{x='y'}[1d])"
+        self.assertEqual(list(dashboards.rate_faults(query)), ["rate of a gauge: kdb_a"])
+
+    def test_an_axis_from_zero_has_a_maximum(self) -> None:
+        for defaults, faults in (({"min": 0}, 1), ({"min": 0, "max": 1}, 0), ({"min": 0, "custom": {"axisSoftMax": 1}}, 0)):
+            panel = {"type": "timeseries", "fieldConfig": {"defaults": defaults}}
+            self.assertEqual(len(list(dashboards.drawing_faults(panel))), faults, defaults)
+
+    def test_a_timeline_names_its_colours(self) -> None:
+        for defaults, faults in (({}, 1), ({"color": {"mode": "thresholds"}}, 1), ({"color": {"mode": "fixed"}}, 0)):
+            panel = {"type": "state-timeline", "fieldConfig": {"defaults": defaults}}
+            self.assertEqual(len(list(dashboards.drawing_faults(panel))), faults, defaults)
+
+    def test_a_table_shows_whole_names_and_plain_empty_cells(self) -> None:
+        panel: dict[str, Any] = {"type": "table", "fieldConfig": {"defaults": {"noValue": "No alert fires"}},
+                                 "transformations": [{"options": {"renameByName": {"pod": "Server"}}}]}
+        self.assertEqual(list(dashboards.drawing_faults(panel)),
+                         ["its columns need their own noValue, or empty cells repeat the table's",
+                          "the column Server needs a width, or it cuts the names of pods"])
+        panel["fieldConfig"]["overrides"] = [{"matcher": {"options": ".*"}, "properties": [{"id": "noValue"}]},
+                                             {"matcher": {"options": "Server"}, "properties": [{"id": "custom.width"}]}]
+        self.assertEqual(list(dashboards.drawing_faults(panel)), [])
+
+    def test_a_name_means_the_same_in_all_dashboards(self) -> None:
+        def board(metric: str) -> dict[str, Any]:
+            stat = {"type": "stat", "title": "A", "fieldConfig": {}, "targets": [{"expr": metric + '{x="$cluster"}'}]}
+            return {"templating": {"list": [{"name": "pod", "query": f"label_values({metric}, pod)"}]}, "panels": [stat]}
+
+        self.assertEqual(list(dashboards.disagreements([board("kdb_a"), board("kdb_a")])), [])
+        self.assertEqual(list(dashboards.disagreements([board("kdb_a"), board("up")])),
+                         ["the variable pod differs between dashboards", "the stat A differs between dashboards"])
 
     def test_names_what_is_wrong_with_an_alert(self) -> None:
         with tempfile.TemporaryDirectory() as folder:

@@ -24,7 +24,8 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 CHART = ROOT / "charts/eraftkdb-operator"
 BOARDS = {path.stem: json.loads(path.read_text())["panels"] for path in CHART.glob("dashboards/*.json")}
 WINDOW = "5s"  # of rates
-VARIABLES = {"namespace": "servers", "cluster": "my", "group": ".*", "pod": ".*", "database": "0", "__rate_interval": WINDOW}
+VARIABLES = {"namespace": "servers", "cluster": "my", "group": ".*", "pod": ".*", "proxy": ".*", "database": "0",
+             "__rate_interval": WINDOW}
 ALARMING = ("orange", "red")
 
 
@@ -185,6 +186,7 @@ def quorum_loss(boards, cluster, client):
     boards.expect(*down(*(server.admin for server in lost)), "Groups without a leader", "Failed commands", "Servers not ready",
                   *(f"{server.admin}: not ready" for server in (survivor, *cluster.proxies)),
                   *(f"Kdb{name}: critical" for name in ("ClusterUnavailable", "GroupWithoutLeader", "CommandsFail")),
+                  *(f"{stat}: 0 series" for stat in ("Full databases", "Write latency", "Oldest lock")),  # only a leader knows these
                   traffic=lambda: client.run("GET", "k"))
     start(lost)
 
