@@ -26,7 +26,7 @@ add("!client, !command, !config, !latency, !memory, !module, !object, !pubsub, !
     "", "bogus", "bogus a b", '""', r"\r\n", "<50*bogus> <200*x> y")
 add("client help, command help, config help, latency help, memory help, module help, object help, !pubsub help, shardgroup help, "
     "slowlog help")
-add("client getredir, client id, client info, client trackinginfo, client unpause, command count, config resetstat, latency latest, "
+add("client getredir, client id, client info, client trackinginfo, client unpause, command count, config resetstat, lastsave, latency latest, "
     "latency reset, module list, !pubsub numpat, reset, role, shardgroup query, slowlog len, slowlog reset, time, !discard, !exec, !unwatch")
 add("client getname, !multi", weight=2)
 

@@ -38,6 +38,10 @@ def time_of_call(call, ours, _):
     return ours.kind == "*" and len(ours.value) == 2 and call.began_us <= microseconds(ours) <= call.ended_us
 
 
+def is_past(call, ours, theirs):
+    return ours.kind == theirs.kind == ":" and 0 < ours.integer() * 1_000_000 <= call.ended_us
+
+
 def rounding_overflows(_, ours, theirs):
     return ours.integer() == 9223372036854776 and theirs.integer() is not None and theirs.integer() < 0
 
@@ -298,6 +302,7 @@ DIFFERENCES = [
     Difference("Encodings", ("memory|usage",), "each server has its own records", any_integer),
     Difference("Connections", ("client|id",), "ids are each server's own", any_integer),
     Difference("Measurements", ("slowlog|len",), "different commands are slow on each server", any_integer),
+    Difference("Measurements", ("lastsave",), "each server has its own start; backup_test.py covers the time of a backup", is_past, timed=True),
     Difference("Two clocks", ("time",), "the two clocks are not read at the same moment", time_of_call, timed=True),
     Difference("Connections", ("hello",), "we answer as Redis 7.4, and the client's id is each server's own", same_but(3, 7)),
     Difference("Connections", ("client|info",), "addresses, ages and buffers are each connection's own; lib-name, lib-ver and flag T "

@@ -94,6 +94,36 @@ def member_in_role(cluster, gid, role):
     return wait_for(f"a {role} of group {gid}", lambda: [m["name"] for m in cluster.members(gid) if m["role"] == role], 30, step=0.1)[0]
 
 
+def check_last_save(test, client, tool):
+    """Exporters must see when the newest backup ended, and whether a later one has failed."""
+    def await_fields(count, status):
+        def shown():
+            info = client.info("persistence")
+            return (info["rdb_saves"], info["rdb_last_bgsave_status"]) == (str(count), status) and info
+        saved = int(wait_for(f"{count} backups and the status {status} in INFO", shown, 20)["rdb_last_save_time"])
+        expect("LASTSAVE", client.run("LASTSAVE"), b":%d" % saved)
+        return saved
+
+    def await_second_after(saved):
+        wait_for("the next second", lambda: time.time() > saved + 1, 5)
+
+    started = await_fields(0, "ok")
+    await_second_after(started)
+    expect("the last save without a backup", await_fields(0, "ok"), started)
+    began = int(time.time())
+    tool.run("create")
+    saved = await_fields(1, "ok")
+    expect(f"a last save of {saved} within a backup that began at {began}", began <= saved <= time.time(), True)
+
+    await_second_after(saved)
+    broken = Tool(test, test.work / "broken-store", tool.env["KDB_META"])
+    folder = broken.store / client.info("meta")["cluster_id"]
+    folder.mkdir(parents=True)
+    (folder / "pieces").write_text("a file in the place of a folder")
+    broken.refused("pieces", "create")
+    expect("the last save after a failure", await_fields(1, "err"), saved)
+
+
 def take_backups(test, cluster, tool):
     """Returns each backup's id, with the bounds of its chain."""
     taken = []
@@ -193,6 +223,7 @@ def backups(test):
         run_all(source, [("SET", account, BALANCE) for bank in range(BANKS) for account in accounts(bank)])
         tool = Tool(test, test.work / "store", ",".join(p["address"] for p in cluster.processes("meta")))
 
+        check_last_save(test, source, tool)
         taken = take_backups(test, cluster, tool)
         tool.run("verify", "--deep")
         for number, (backup, least, most) in enumerate(taken):
@@ -209,6 +240,7 @@ def backups(test):
             with target.client() as client:
                 expect_keys("the restored cluster", keys_of(client), keys)
                 expect("scripts, functions, settings and users", rest_of(client), rest)
+                expect("the backups of the restored cluster", client.run("INFO", "persistence").count(b"rdb_saves:0\r"), 1)
                 run_all(client, [("RPUSH", "list1500", "new"), ("RPOP", "list1500"), ("SET", "mine", 1)])
                 tool.finish(tool.start("restore", *target.flags), 0, "nothing was changed")
                 target.ctl("shard", "move", "2", "0-1023")

@@ -13,7 +13,7 @@ constexpr std::string_view kAbsentNames =
     "cluster|count-failure-reports cluster|delslots cluster|delslotsrange cluster|failover "
     "cluster|flushslots cluster|forget cluster|links cluster|meet cluster|myshardid "
     "cluster|replicate cluster|reset cluster|saveconfig cluster|set-config-epoch cluster|setslot "
-    "config|rewrite debug failover lastsave latency|doctor latency|graph lolwut memory|doctor "
+    "config|rewrite debug failover latency|doctor latency|graph lolwut memory|doctor "
     "memory|malloc-stats memory|purge memory|stats migrate module|load module|loadex module|unload "
     "pfdebug pfselftest psync replconf replicaof restore-asking save script|debug shutdown slaveof "
     "sync tfcall tfcallasync tfunction "

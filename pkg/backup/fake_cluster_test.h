@@ -98,6 +98,8 @@ class FakeCluster final : public Servers, public ImportTarget {
   std::set<std::string> hung;  // their calls for a mark end after two seconds
   bool old_marks = false;      // as from servers of release 0.3.0
   int reads_at_once = 1;
+  std::vector<std::string> reported_backups;  // their ids
+  absl::Status answer_to_reports;
   // Lets time pass while a call hangs.
   std::function<void(std::chrono::milliseconds)> wait = [this](std::chrono::milliseconds time) {
     clock_.Advance(time);
@@ -113,6 +115,10 @@ class FakeCluster final : public Servers, public ImportTarget {
   catalog::Catalog Catalog() override { return catalog; }
   absl::Status Pause(std::chrono::milliseconds time) override;
   int width() const override { return reads_at_once; }
+  absl::Status ReportBackup(const metapb::ReportBackupRequest& report) override {
+    reported_backups.push_back(report.id());
+    return answer_to_reports;
+  }
   Replies<backuppb::MarkReply> Mark(const Calls<backuppb::MarkRequest>& calls) override;
   Replies<backuppb::ReleaseReply> Release(const Calls<backuppb::ReleaseRequest>& calls) override;
   Replies<backuppb::KeepLogReply> KeepLog(const Calls<backuppb::KeepLogRequest>& calls) override;

@@ -90,6 +90,11 @@ absl::Status RpcServers::Pause(std::chrono::milliseconds time) {
   return absl::CancelledError("stopping");
 }
 
+absl::Status RpcServers::ReportBackup(const metapb::ReportBackupRequest& report) {
+  meta_.Learn(rpc::MetaServersOf(Catalog()));
+  return meta_.ReportBackup(report, kMetaTimeout);
+}
+
 template <typename Request, typename Reply>
 Servers::Replies<Reply> RpcServers::CallAll(Channels& channels, Method<Request, Reply> method,
                                             const Calls<Request>& calls,

@@ -9,6 +9,7 @@
 #include "absl/status/statusor.h"
 #include "proto/backup.pb.h"
 #include "proto/catalog.pb.h"
+#include "proto/meta.pb.h"
 
 namespace kdb::backup {
 
@@ -34,6 +35,9 @@ class Servers {
   virtual absl::Status Pause(std::chrono::milliseconds time) = 0;
   // How many reads are worth making side by side. With 1, callers start no thread for them.
   virtual int width() const { return 1; }
+
+  // Goes to meta; proto/meta.proto has its errors.
+  virtual absl::Status ReportBackup(const metapb::ReportBackupRequest& report) = 0;
 
   // These make all of their calls at the same time.
   virtual Replies<backuppb::MarkReply> Mark(const Calls<backuppb::MarkRequest>& calls) = 0;

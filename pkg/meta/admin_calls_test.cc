@@ -89,6 +89,7 @@ TEST_F(AdminCallsTest, EveryAdminCallRefusesAnotherCluster) {
       {"FinalizeUpgrade", [](auto& meta) { return meta.FinalizeUpgrade(kPatience); }},
       {"ForgetCommands", [](auto& meta) { return meta.ForgetCommands({}, kPatience); }},
       {"ReportProxy", [](auto& meta) { return meta.ReportProxy({}, kPatience).status(); }},
+      {"ReportBackup", [](auto& meta) { return meta.ReportBackup({}, kPatience); }},
       {"ListUsers", [](auto& meta) { return meta.ListUsers(kPatience).status(); }},
       {"ChangeUsers", [](auto& meta) { return meta.ChangeUsers({}, kPatience).status(); }},
       {"Query", [](auto& meta) { return meta.Query(kPatience).status(); }},
@@ -121,6 +122,29 @@ TEST_F(AdminCallsTest, EveryAdminCallRefusesAnotherCluster) {
     auto row = std::find_if(rows.begin(), rows.end(), [&](const Row& r) { return r.name == name; });
     EXPECT_EQ(row->call(named), absl::OkStatus()) << name;
   }
+}
+
+TEST_F(AdminCallsTest, TheLeaderDatesAReportedBackup) {
+  metapb::ReportBackupRequest report;
+  report.set_id("first");
+  report.set_took_ms(1500);
+  const SystemClock clock;
+  const int64_t before_ms = clock.WallMillis();
+  ASSERT_EQ(cluster_.client().ReportBackup(report, kPatience), absl::OkStatus());
+  const catalog::Backups noted = cluster_.Catalog().backups();
+  EXPECT_EQ(noted.newest(), "first");
+  EXPECT_EQ(noted.took_ms(), 1500);
+  EXPECT_GE(noted.ended_ms(), before_ms);
+  EXPECT_LE(noted.ended_ms(), clock.WallMillis());
+}
+
+// A server of that release would halt at the entry.
+TEST(BackupReportTest, AMetaGroupOfThePreviousReleaseLogsNone) {
+  TestCluster cluster(1, shard::kPreviousRelease.meta);
+  cluster.Bootstrap();
+  const absl::Status status = cluster.client().ReportBackup({}, kPatience);
+  EXPECT_THAT(std::string(status.message()), HasSubstr("until the upgrade is finalized"));
+  EXPECT_FALSE(cluster.Catalog().has_backups());
 }
 
 TEST_F(AdminCallsTest, RefusalsNameTheGroupsAndMembersThatThereAre) {

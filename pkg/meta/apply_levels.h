@@ -22,6 +22,8 @@ inline constexpr uint32_t kRescueLevel = 4;
 inline constexpr uint32_t kRememberLevel = 5;
 // The level that brings plans by weight, pins and the balancer.
 inline constexpr uint32_t kBalanceLevel = 6;
+// The level that brings the catalog's note of backups.
+inline constexpr uint32_t kBackupNoteLevel = shard::kBackupNoteLevel;
 
 // The newest level that this program applies.
 inline constexpr uint32_t kApplyLevel = shard::kFinalized.meta;

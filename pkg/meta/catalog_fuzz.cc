@@ -130,6 +130,7 @@ class Script {
     const uint8_t kind = Byte();
     if (kind >= 224) return RescueEntry(kind).SerializeAsString();
     if (kind >= 216) return NamesEntry(kind).SerializeAsString();
+    if (kind >= 212) return BackupEntry().SerializeAsString();
     if (kind >= 128) return MoveEntry(kind).SerializeAsString();
     switch (kind % 10) {
       case 0:
@@ -210,6 +211,13 @@ class Script {
     metalog::CommandNames& names =
         kind % 2 == 0 ? *command.mutable_remember_commands() : *command.mutable_forget_commands();
     for (int n = Byte(); n > 0; --n) names.add_names(std::to_string(n + kind));
+    return command;
+  }
+
+  metalog::Command BackupEntry() {
+    metalog::Command command;
+    command.mutable_note_backup()->set_id(std::string(Byte() % 4 * size_t{30}, 'b'));
+    command.mutable_note_backup()->set_ended_ms(Byte());
     return command;
   }
 

@@ -9,6 +9,7 @@
 #include "absl/status/status.h"
 #include "pkg/base/status.h"
 #include "pkg/member/member_plan.h"
+#include "pkg/meta/backup_rules.h"
 #include "pkg/meta/balance/balance_rules.h"
 #include "pkg/meta/catalog_checks.h"
 #include "pkg/meta/cordons.h"
@@ -87,6 +88,8 @@ class Rules {
       case metalog::Command::kForgetCommands:
         ApplyForgetCommands(command.forget_commands(), state_);
         return Ok();
+      case metalog::Command::kNoteBackup:
+        return Changed(ApplyNoteBackup(command.note_backup(), state_->mutable_catalog()));
       case metalog::Command::kRaiseLevel:
         return RaiseLevel(command.raise_level().level());
       // CatalogState handles these.
@@ -383,6 +386,8 @@ metalog::Result ApplyCommand(const metalog::Command& command, uint64_t index,
 
 // Not the newest level: members of an earlier release apply what they know.
 uint32_t LevelOf(const metalog::Command& command) {
+  // A recovered catalog with backups is finalized, and the raise is logged before `recover`.
+  if (command.has_note_backup()) return kBackupNoteLevel;
   if (command.has_set_balance() || command.has_start_balance_move() ||
       !command.set_groups().goal().empty() || command.recover().catalog().has_balance()) {
     return kBalanceLevel;

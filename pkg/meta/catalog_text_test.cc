@@ -105,6 +105,14 @@ std::string MovesText(const catalog::Catalog& catalog) {
   return text;
 }
 
+std::string BackupsText(const catalog::Catalog& catalog) {
+  if (!catalog.has_backups()) return "";
+  const catalog::Backups& backups = catalog.backups();
+  return fmt::format("{} backups, newest '{}' ended {} took {}{}\n", backups.count(),
+                     backups.newest(), backups.ended_ms(), backups.took_ms(),
+                     backups.failed() ? ", a later one failed" : "");
+}
+
 bool ParseMoveCommand(Words& words, metalog::Command* command) {
   const std::string& kind = words.kind();
   if (kind == "raise") {
@@ -184,6 +192,10 @@ absl::StatusOr<metalog::Command> ParseCommand(const std::string& line) {
     command.mutable_uncordon()->set_gid(words.Number("gid"));
     command.mutable_uncordon()->set_member(words.Number("member"));
     if (words.Has("lapsed")) command.mutable_uncordon()->set_index(words.Number("lapsed"));
+  } else if (kind == "backup") {
+    command.mutable_note_backup()->set_id(words.Text("id"));
+    command.mutable_note_backup()->set_ended_ms(static_cast<int64_t>(words.Number("ended")));
+    command.mutable_note_backup()->set_took_ms(words.Number("took"));
   } else if (!ParseMoveCommand(words, &command)) {
     return absl::InvalidArgumentError(fmt::format("unknown command: {}", line));
   }
@@ -226,7 +238,7 @@ std::string StateText(const metalog::State& state) {
                         shard::FormatSlots(slots));
   }
   for (uint64_t gid : state.retired()) text += fmt::format("retired {}\n", gid);
-  return text + MovesText(catalog);
+  return text + MovesText(catalog) + BackupsText(catalog);
 }
 
 catalog::BirthCertificate MetaBirth() {

@@ -174,6 +174,14 @@ grpc::ServerUnaryReactor* MetaService::FinalizeUpgrade(
   });
 }
 
+grpc::ServerUnaryReactor* MetaService::ReportBackup(grpc::CallbackServerContext* context,
+                                                    const metapb::ReportBackupRequest* request,
+                                                    metapb::ReportBackupReply*) {
+  return RunOn(parts_.long_calls, context, [this, request](SteadyTime deadline) {
+    return parts_.operations.ReportBackup(*request, deadline);
+  });
+}
+
 grpc::ServerUnaryReactor* MetaService::ReportProxy(grpc::CallbackServerContext* context,
                                                    const metapb::ReportProxyRequest* request,
                                                    metapb::ReportProxyReply* reply) {

@@ -78,6 +78,9 @@ class MetaService final : public metapb::Meta::CallbackService {
   grpc::ServerUnaryReactor* ReportProxy(grpc::CallbackServerContext* context,
                                         const metapb::ReportProxyRequest* request,
                                         metapb::ReportProxyReply* reply) override;
+  grpc::ServerUnaryReactor* ReportBackup(grpc::CallbackServerContext* context,
+                                         const metapb::ReportBackupRequest* request,
+                                         metapb::ReportBackupReply* reply) override;
   grpc::ServerUnaryReactor* ListUsers(grpc::CallbackServerContext* context,
                                       const metapb::ListUsersRequest* request,
                                       metapb::UsersReply* reply) override;

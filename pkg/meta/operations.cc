@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <set>
 
+#include "pkg/base/mutant.h"
 #include "pkg/base/status.h"
 #include "pkg/member/member_plan.h"
 #include "pkg/meta/catalog_checks.h"
@@ -248,6 +249,22 @@ absl::Status Operations::FinalizeUpgrade(const metapb::FinalizeUpgradeRequest& r
   if (LevelOf(state->catalog()) >= target.meta) return absl::OkStatus();
   KDB_RETURN_IF_ERROR(reconciler_.finalizer().CheckReady(state->catalog(), log_.leadership().term));
   return reconciler_.FinalizeUpgrade(target, deadline);
+}
+
+absl::Status Operations::ReportBackup(const metapb::ReportBackupRequest& request,
+                                      SteadyTime deadline) {
+  KDB_ASSIGN_OR_RETURN(const StatePtr state, Fresh(request.cluster_id(), deadline));
+  if (LevelOf(state->catalog()) < kBackupNoteLevel) {
+    return absl::FailedPreconditionError(
+        "meta notes no backups until the upgrade is finalized; nothing was changed");
+  }
+  if (KDB_MUTANT(backup_is_not_noted)) return absl::OkStatus();
+  metalog::Command command;
+  metalog::NoteBackup& note = *command.mutable_note_backup();
+  note.set_id(request.id());
+  note.set_ended_ms(clock_.WallMillis());
+  note.set_took_ms(request.took_ms());
+  return log_.Propose(command, deadline).status();
 }
 
 absl::StatusOr<uint64_t> Operations::Recover(const catalog::Catalog& catalog, uint64_t index_base,

@@ -75,6 +75,7 @@ class Operations {
   absl::StatusOr<uint64_t> Report(const metapb::ReportRequest& request, SteadyTime deadline);
   absl::Status ReportProxy(const metapb::ReportProxyRequest& request,
                            metapb::ReportProxyReply* reply);
+  absl::Status ReportBackup(const metapb::ReportBackupRequest& request, SteadyTime deadline);
   // Returns the catalog's version. Errors as proto/recovery.proto says.
   absl::StatusOr<uint64_t> Recover(const catalog::Catalog& catalog, uint64_t index_base,
                                    SteadyTime deadline);

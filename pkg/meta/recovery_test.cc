@@ -166,6 +166,8 @@ TEST_P(RecoveredVersionTest, ACatalogNeedsServersOfItsReleaseAndKeepsItsVersion)
   recoverypb::RecoverRequest request;
   *request.mutable_catalog() = LostCatalog(kv.address());
   request.mutable_catalog()->set_apply_level(GetParam());
+  const bool has_backups = GetParam() >= kBackupNoteLevel;
+  if (has_backups) request.mutable_catalog()->mutable_backups()->set_count(1);
   request.mutable_catalog()->mutable_groups(0)->set_members_index(1);
   request.set_index_base(kTestIndexBase);
   const auto stub = recoverypb::Recovery::NewStub(rpc::NewChannel(cluster.addresses()[0], "test"));
@@ -180,6 +182,7 @@ TEST_P(RecoveredVersionTest, ACatalogNeedsServersOfItsReleaseAndKeepsItsVersion)
   cluster.process(0).Upgrade(kApplyLevel);
   Eventually("the recovery", [&] { return recover().ok(); });
   EXPECT_EQ(cluster.Catalog().apply_level(), GetParam());
+  EXPECT_EQ(cluster.Catalog().has_backups(), has_backups);
   if (shard::IsFinalized(GetParam())) {
     EXPECT_EQ(cluster.client().FinalizeUpgrade(kPatience), absl::OkStatus());
   }

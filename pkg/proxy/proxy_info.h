@@ -14,6 +14,7 @@
 #include "pkg/proxy/diagnostics/slow_log.h"
 #include "pkg/proxy/hot_keys/key_profile.h"
 #include "pkg/proxy/hot_keys/key_rates.h"
+#include "pkg/proxy/last_save.h"
 #include "pkg/routing/script_texts.h"
 
 namespace kdb::proxy {
@@ -56,6 +57,7 @@ struct ProxyInfo {
   std::atomic<uint64_t> connected{0};
   // What clients subscribe to: channels, patterns, shard channels.
   std::array<std::atomic<size_t>, 3> subscribed{};
+  LastSave last_save;
   routing::ScriptTexts scripts;
   TrackingCounts tracking;
   mutable ClientPause pause;

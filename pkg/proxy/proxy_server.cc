@@ -223,6 +223,7 @@ void ProxyServer::OnCatalog(const catalog::Catalog& catalog) {
   catalog_->FollowRecovery(catalog);
   catalog_->Learn(rpc::MetaServersOf(catalog), catalog.cluster_id());
   info_.certain_replicas.store(CertainReplicas(catalog));
+  info_.last_save.Follow(catalog, clock_.WallMillis());
   shared_.shards.SetCatalog(**table, clock_.Monotonic());
   // First: who was answered by the table finds the server ready.
   const bool is_first = !loaded_.exchange(true);

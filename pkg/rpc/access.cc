@@ -51,6 +51,7 @@ constexpr Rule kMethods[] = {
     {"/kdb.metapb.Meta/ListMembers", kEveryone},
     {"/kdb.metapb.Meta/Report", kKv},
     {"/kdb.metapb.Meta/ReportProxy", kProxy},
+    {"/kdb.metapb.Meta/ReportBackup", kBackups | kAdmins},
     {"/kdb.metapb.Meta/ListMoves", kAdmins | kProxy},
     {"/kdb.metapb.Meta/ListWeights", kAdmins | kProxy},
     {"/kdb.metapb.Meta/ListCrossSlot", kAdmins},

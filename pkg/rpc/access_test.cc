@@ -107,7 +107,7 @@ class AccessTest : public ::testing::Test {
   }
   static std::set<std::string> BackupCallsAnd(std::set<std::string> more) {
     more.insert({"Source/Mark", "Source/Release", "Source/KeepLog", "Source/ReadLog",
-                 "Source/OpenCheckpoint", "Source/ReadCheckpoint"});
+                 "Source/OpenCheckpoint", "Source/ReadCheckpoint", "Meta/ReportBackup"});
     return more;
   }
   static std::set<std::string> AdminCallsAnd(std::set<std::string> more) {

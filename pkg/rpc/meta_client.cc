@@ -182,6 +182,10 @@ absl::Status MetaClient::ForgetCommands(const std::vector<std::string>& commands
   return Run(&Stub::ForgetCommands, request, timeout).status();
 }
 
+absl::Status MetaClient::ReportBackup(const metapb::ReportBackupRequest& request, Timeout timeout) {
+  return Run(&Stub::ReportBackup, request, timeout).status();
+}
+
 absl::Status MetaClient::TransferLeader(uint64_t gid, uint64_t target, Timeout timeout) {
   metapb::TransferLeaderRequest request;
   request.set_gid(gid);

@@ -88,6 +88,7 @@ class MetaClient {
   absl::StatusOr<metapb::ReportReply> Report(const metapb::ReportRequest& request, Timeout timeout);
   absl::StatusOr<metapb::ReportProxyReply> ReportProxy(const metapb::ReportProxyRequest& request,
                                                        Timeout timeout);
+  absl::Status ReportBackup(const metapb::ReportBackupRequest& request, Timeout timeout);
   // These two are described in proto/rescue.proto.
   absl::StatusOr<rescuepb::SurveyReply> SurveyRescue(Timeout timeout);
   absl::StatusOr<rescuepb::StepReply> StepRescue(const catalog::RescueStep& step, Timeout timeout);

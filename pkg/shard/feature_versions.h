@@ -25,6 +25,9 @@ inline constexpr FeatureVersions kRelease09{.meta = 7, .groups = 14, .release = 
 inline constexpr FeatureVersions kFinalized{.meta = 8, .groups = 15, .release = "0.10.0"};
 inline constexpr FeatureVersions kPreviousRelease = kRelease09;
 
+// From this version of meta on, the catalog notes the newest backup.
+inline constexpr uint32_t kBackupNoteLevel = 8;
+
 constexpr bool IsFinalized(uint32_t meta_version) { return meta_version >= kFinalized.meta; }
 
 // The newest release whose version for group `gid` is at most `version`, but at least 0.8.0.

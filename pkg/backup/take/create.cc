@@ -22,6 +22,7 @@
 #include "pkg/backup/take/prune.h"
 #include "pkg/backup/time_text.h"
 #include "pkg/base/status.h"
+#include "pkg/shard/feature_versions.h"
 
 namespace kdb::backup {
 namespace {
@@ -52,6 +53,19 @@ absl::Status CheckNoRescue(const catalog::Catalog& catalog) {
       fmt::format("group {} is in quorum-loss recovery, and a backup needs all slots; take the "
                   "backup when kdbctl rescue has finished",
                   fmt::join(lost, ", ")));
+}
+
+// A backup is complete without its report. If that is lost, INFO shows an older backup.
+void TellMeta(Servers& servers, const std::string& id, Clock::Duration took,
+              const obs::Logger& logger) {
+  if (servers.Catalog().apply_level() < shard::kBackupNoteLevel) return;
+  metapb::ReportBackupRequest report;
+  report.set_id(id);
+  report.set_took_ms(static_cast<uint64_t>(took / milliseconds(1)));
+  if (const absl::Status told = servers.ReportBackup(report); !told.ok()) {
+    logger->warn("cannot report the backup's outcome to meta, so INFO may not show it: {}",
+                 std::string(told.message()));
+  }
 }
 
 class Creator {
@@ -270,7 +284,14 @@ class Creator {
 absl::StatusOr<backuppb::Manifest> CreateBackup(Servers& servers, Repository& repository,
                                                 const Clock& clock, Random random,
                                                 const CreateOptions& options) {
-  return Creator(servers, repository, clock, random, options).Run();
+  const Clock::Duration began = clock.Monotonic();
+  absl::StatusOr<backuppb::Manifest> manifest =
+      Creator(servers, repository, clock, random, options).Run();
+  if (!absl::IsCancelled(manifest.status())) {
+    TellMeta(servers, manifest.ok() ? manifest->id() : "", clock.Monotonic() - began,
+             options.logger);
+  }
+  return manifest;
 }
 
 }  // namespace kdb::backup

@@ -24,7 +24,8 @@ struct CreateOptions {
 };
 
 // The backup exists exactly if this returns OK, or fails while it writes the manifest. It starts
-// over a few times if a member goes away. Other errors are the store's.
+// over a few times if a member goes away. Other errors are the store's. Unless it is
+// cancelled, it reports its outcome to the meta group of a finalized cluster.
 absl::StatusOr<backuppb::Manifest> CreateBackup(Servers& servers, Repository& repository,
                                                 const Clock& clock, Random random,
                                                 const CreateOptions& options);

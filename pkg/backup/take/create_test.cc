@@ -6,6 +6,7 @@
 #include "pkg/backup/restore/fill.h"
 #include "pkg/backup/restore/verify.h"
 #include "pkg/hashcheck/state_hasher.h"
+#include "pkg/shard/feature_versions.h"
 
 namespace kdb::backup {
 namespace {
@@ -31,6 +32,29 @@ TEST_F(CreateTest, RestoresIntoAnyNumberOfGroups) {
   ASSERT_TRUE(Create().ok());
   for (const int groups : {1, 2, 3}) EXPECT_EQ(Restored({}, groups).value(), cluster_.Served());
   EXPECT_EQ(cluster_.group(1).kept, UINT64_MAX);
+}
+
+TEST_F(CreateTest, ReportsEachOutcomeButACancellation) {
+  cluster_.catalog.set_apply_level(shard::kFinalized.meta);
+  const std::string id = Create().value().id();
+  for (const absl::Status& error : {absl::PermissionDeniedError("no"), absl::CancelledError("")}) {
+    cluster_.before = [error](std::string_view) { return error; };
+    EXPECT_EQ(Create().status().code(), error.code());
+  }
+  EXPECT_THAT(cluster_.reported_backups, ::testing::ElementsAre(id, ""));
+}
+
+TEST_F(CreateTest, ReportsNothingBeforeTheFinalization) {
+  cluster_.catalog.set_apply_level(shard::kPreviousRelease.meta);
+  ASSERT_TRUE(Create().ok());
+  EXPECT_THAT(cluster_.reported_backups, ::testing::IsEmpty());
+}
+
+TEST_F(CreateTest, SucceedsAlthoughMetaMissesTheReport) {
+  cluster_.catalog.set_apply_level(shard::kFinalized.meta);
+  cluster_.answer_to_reports = absl::DeadlineExceededError("meta does not answer");
+  EXPECT_TRUE(Create().ok());
+  EXPECT_EQ(cluster_.reported_backups.size(), 1);
 }
 
 TEST_F(CreateTest, HasTheWritesUpToTheMarkAndNoLaterOne) {

@@ -117,19 +117,20 @@ std::string MemorySection(const Facts& facts) {
       static_cast<int64_t>(resident) - static_cast<int64_t>(used), LimitFields(facts.limit));
 }
 
-// Every acknowledged write is in a synced log, which Redis calls an append-only file. So the data
-// is saved as of now. Nothing is loaded, forked or rewritten, and -1 means that it never was.
+// Every acknowledged write is in a synced log, which Redis calls an append-only file. So no
+// change is unsaved. Nothing is loaded, forked or rewritten, and -1 means that it never was.
 std::string PersistenceSection(const Facts& facts) {
+  const LastSave::Fields save = facts.proxy.info.last_save.Get(facts.proxy.clock.WallMillis());
   return fmt::format(
       "# Persistence\r\nloading:0\r\nasync_loading:0\r\nrdb_changes_since_last_save:0\r\n"
-      "rdb_bgsave_in_progress:0\r\nrdb_last_save_time:{}\r\nrdb_last_bgsave_status:ok\r\n"
-      "rdb_last_bgsave_time_sec:-1\r\nrdb_current_bgsave_time_sec:-1\r\nrdb_saves:0\r\n"
+      "rdb_bgsave_in_progress:0\r\nrdb_last_save_time:{}\r\nrdb_last_bgsave_status:{}\r\n"
+      "rdb_last_bgsave_time_sec:{}\r\nrdb_current_bgsave_time_sec:-1\r\nrdb_saves:{}\r\n"
       "rdb_last_cow_size:0\r\naof_enabled:1\r\naof_rewrite_in_progress:0\r\n"
       "aof_rewrite_scheduled:0\r\naof_last_rewrite_time_sec:-1\r\n"
       "aof_current_rewrite_time_sec:-1\r\naof_last_bgrewrite_status:ok\r\naof_rewrites:0\r\n"
       "aof_last_write_status:ok\r\naof_last_cow_size:0\r\naof_pending_rewrite:0\r\n"
       "aof_delayed_fsync:0\r\nmodule_fork_in_progress:0\r\nmodule_fork_last_cow_size:0\r\n",
-      facts.proxy.clock.WallMillis() / 1000);
+      save.time_s, save.failed ? "err" : "ok", save.took_s, save.count);
 }
 
 std::string ExpiryAndTrackingFields(const Facts& facts) {

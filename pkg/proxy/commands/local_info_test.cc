@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_split.h"
 #include "pkg/proxy/commands/local_fixture_test.h"
+#include "pkg/shard/feature_versions.h"
 
 namespace kdb::proxy {
 namespace {
@@ -97,7 +98,23 @@ TEST_F(LocalInfoTest, AGroupOfAnEarlierReleaseHasNoExpiredSubkeys) {
   EXPECT_THAT(Run({"info", "stats"}), Not(HasSubstr("expired_subkeys")));
 }
 
-TEST_F(LocalInfoTest, TheDataIsSavedAsOfNow) {
+TEST_F(LocalInfoTest, TheLastSaveIsTheNewestBackup) {
+  catalog::Catalog catalog;
+  catalog.set_apply_level(shard::kFinalized.meta);
+  catalog::Backups& backups = *catalog.mutable_backups();
+  backups.set_count(3);
+  backups.set_ended_ms(1'600'000'000'999);
+  backups.set_took_ms(7500);
+  backups.set_failed(true);
+  info_.last_save.Follow(catalog, clock_.WallMillis());
+  EXPECT_THAT(Run({"info", "persistence"}),
+              HasSubstr("rdb_last_save_time:1600000000\r\nrdb_last_bgsave_status:err\r\n"
+                        "rdb_last_bgsave_time_sec:7\r\nrdb_current_bgsave_time_sec:-1\r\n"
+                        "rdb_saves:3\r\n"));
+  EXPECT_EQ(Run({"lastsave"}), ":1600000000\r\n");
+}
+
+TEST_F(LocalInfoTest, WithoutACatalogTheDataIsSavedAsOfNow) {
   EXPECT_THAT(
       Run({"info", "persistence"}),
       HasSubstr("\r\nrdb_last_save_time:" + std::to_string(clock_.WallMillis() / 1000) + "\r\n"));

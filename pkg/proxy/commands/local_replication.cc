@@ -1,4 +1,4 @@
-// TIME, ROLE, WAIT and WAITAOF, which clients of a replicated Redis use.
+// TIME, LASTSAVE, ROLE, WAIT and WAITAOF, which clients of a durable or replicated Redis use.
 #include "pkg/proxy/commands/local_replication.h"
 
 #include <algorithm>
@@ -17,6 +17,10 @@ void Time(LocalCall& call) {
   call.reply.Array(2);
   call.reply.Bulk(std::to_string(now_us / 1'000'000));
   call.reply.Bulk(std::to_string(now_us % 1'000'000));
+}
+
+void LastSaveTime(LocalCall& call) {
+  call.reply.Integer(call.proxy.info.last_save.Get(call.proxy.clock.WallMillis()).time_s);
 }
 
 // Every proxy takes writes, and its clients see no replicas.
@@ -62,8 +66,11 @@ int64_t CertainReplicas(const catalog::Catalog& catalog) {
 }
 
 std::span<const LocalRow> ReplicationRows() {
-  static constexpr LocalRow kRows[] = {
-      {"role", Role}, {"time", Time}, {"wait", Wait<false>}, {"waitaof", Wait<true>}};
+  static constexpr LocalRow kRows[] = {{"lastsave", LastSaveTime},
+                                       {"role", Role},
+                                       {"time", Time},
+                                       {"wait", Wait<false>},
+                                       {"waitaof", Wait<true>}};
   return kRows;
 }
 

@@ -131,6 +131,13 @@ constexpr Command kServerCommands[] = {
         .Acl(acl::kDangerous)
         .Tips("nondeterministic_output request_policy:all_shards response_policy:special")
         .Doc("1.0.0", "[section [section ...]]", "Describes the server and the cluster"),
+    kServer.Other("lastsave", 1)
+        .Level(kParityLevel)
+        .Fast()
+        .Flags(kLoading | kStale)
+        .Acl(acl::kAdmin | acl::kDangerous)
+        .Tips("nondeterministic_output")
+        .Doc("1.0.0", "", "Returns the Unix time of the newest full backup"),
     kServer.Other("module", -2)
         .Level(kStepLevel)
         .With(kModuleSubcommands)

@@ -7,6 +7,7 @@
 #include "pkg/base/mutant.h"
 #include "pkg/base/outcome.h"
 #include "pkg/server/backup_source.h"
+#include "pkg/testing/sim/meta_member.h"
 #include "pkg/testing/sim/server_call.h"
 
 namespace kdb::sim {
@@ -55,6 +56,20 @@ BackupServers::BackupServers(World& world, testing::EndpointId endpoint, const C
 absl::Status BackupServers::Pause(std::chrono::milliseconds time) {
   kdb::Outcome<bool>().WaitUntil(clock_.Now() + time);
   return cancelled_ ? absl::CancelledError("stopping") : absl::OkStatus();
+}
+
+absl::Status BackupServers::ReportBackup(const metapb::ReportBackupRequest& report) {
+  if (cancelled_) return absl::CancelledError("stopping");
+  const MetaCall call = [report](meta::Operations& meta, SteadyTime deadline) {
+    return meta.ReportBackup(report, deadline);
+  };
+  auto check = [&world = world_, noted = noted_, id = report.id()](const absl::Status& status) {
+    if (status.ok() && !id.empty()) noted->insert(id);
+    world.Require(world.catalog.backups().count() >= noted->size(),
+                  "meta has acknowledged a backup that the catalog does not count");
+  };
+  CallMeta(world_, endpoint_, world_.meta_seeds, call, check);
+  return absl::OkStatus();
 }
 
 template <typename Reply, typename Request, typename Serve>

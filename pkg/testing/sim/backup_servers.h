@@ -3,6 +3,9 @@
 #pragma once
 
 #include <chrono>
+#include <memory>
+#include <set>
+#include <string>
 
 #include "pkg/backup/servers.h"
 #include "pkg/base/clock.h"
@@ -26,6 +29,8 @@ class BackupServers final : public backup::Servers {
 
   catalog::Catalog Catalog() override { return catalog_; }
   absl::Status Pause(std::chrono::milliseconds time) override;
+  // Does not wait for meta, so a report may arrive late, or never.
+  absl::Status ReportBackup(const metapb::ReportBackupRequest& report) override;
   Replies<backuppb::MarkReply> Mark(const Calls<backuppb::MarkRequest>& calls) override;
   Replies<backuppb::ReleaseReply> Release(const Calls<backuppb::ReleaseRequest>& calls) override;
   Replies<backuppb::KeepLogReply> KeepLog(const Calls<backuppb::KeepLogRequest>& calls) override;
@@ -49,6 +54,8 @@ class BackupServers final : public backup::Servers {
   testing::SimLoop::Duration held_at_{0};
   testing::SimLoop::Duration slowest_hold_{0};
   bool cancelled_ = false;
+  // The ids that meta has acknowledged. Shared with answers that outlive this object.
+  const std::shared_ptr<std::set<std::string>> noted_ = std::make_shared<std::set<std::string>>();
 };
 
 }  // namespace kdb::sim

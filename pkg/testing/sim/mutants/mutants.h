@@ -289,6 +289,8 @@ inline constexpr Mutant kMutants[] = {
      Finder::kCluster, 50, "slots are of different moments", kBusyBackups},
     {"old_owner_supplies", "a restore takes a moved slot from the group that has handed it over",
      Finder::kCluster, 50, "never had during the mark", kBusyBackups},
+    {"backup_is_not_noted", "INFO shows an older backup than the newest", Finder::kCluster, 10,
+     "a backup that the catalog does not count", kBusyBackups},
     {"restore_drops_decisions", "a restore has the home's half of a transaction, but not the rest",
      Finder::kCluster, 20, kBrokenBank, kBankBackups},
     {"loose_mark_ignores_steps", "a mark of the archive has a run, but not its loan",
