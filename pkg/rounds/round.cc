@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "pkg/base/apply_levels.h"
+#include "pkg/base/mutant.h"
 #include "pkg/rounds/round_errors.h"
 #include "pkg/routing/op_keys.h"
 #include "pkg/shard/database.h"
@@ -213,6 +214,7 @@ void Round::OnRefused(wire::LoanCode code, std::span<const wire::MovedSlot> move
                       const Refused& refused) {
   switch (code) {
     case wire::LoanCode::kBusy:
+      if (KDB_MUTANT(lock_counts_as_skew)) return FailOrHalve(kSkewReply);
       return Wait(refused);
     case wire::LoanCode::kMoved:
       for (const auto& [slot, gid, epoch] : moved) parts_.router.NoteMoved(slot, {gid, epoch});

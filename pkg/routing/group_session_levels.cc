@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "pkg/base/mutant.h"
 #include "pkg/routing/group_session.h"
 #include "pkg/routing/op_keys.h"
 #include "pkg/routing/router_errors.h"
@@ -22,6 +23,7 @@ bool UsesOtherDatabases(const ShardOp& op) {
 
 void GroupSession::OnApplyLevel(uint32_t level) {
   greeted_ = true;
+  if (KDB_MUTANT(level_is_heard_once) && level_known_) return;
   apply_level_ = std::max(apply_level_, level);
   level_known_ = true;
   listener_.WantFlush();  // reads may wait for it

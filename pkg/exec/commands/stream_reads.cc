@@ -5,6 +5,7 @@
 #include <deque>
 
 #include "absl/container/flat_hash_map.h"
+#include "pkg/base/mutant.h"
 #include "pkg/exec/commands/stream_commands.h"
 #include "pkg/redis/stream_read.h"
 
@@ -99,9 +100,9 @@ class GroupReader {
       if (IsFull(++delivered)) break;
     }
     call_.reply.InsertArray(begin, ids.size());
-    stream_->Advance(group_, ranks.first, ids.size());
+    if (!KDB_MUTANT(group_keeps_position)) stream_->Advance(group_, ranks.first, ids.size());
     stream_->Put(group_);
-    if (!read_.acknowledges) return;
+    if (!read_.acknowledges || KDB_MUTANT(delivery_is_not_pending)) return;
     visit_.consumer.active_ms = call_.keys.now_ms();
     for (const StreamId id : ids)
       stream_->Assign(group_, visit_.consumer, {id, call_.keys.now_ms()});

@@ -54,6 +54,7 @@ absl::StatusOr<bool> Unchanged(const Environment& env, std::string_view key, uin
   const uint64_t rev = version / 2;
   if (was_there || seen.live)
     return was_there && seen.live && seen.rev == rev && !seen.hides_fields;
+  if (KDB_MUTANT(absent_key_aborts)) return false;
   // It may have come and gone. One that had expired before was written before, too.
   KDB_ASSIGN_OR_RETURN(const uint64_t deleted, LastDeletion(env, PartitionOf(key, database), key));
   return std::max(seen.rev, deleted) <= rev;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "pkg/base/mutant.h"
 #include "pkg/routing/router_errors.h"
 
 namespace kdb::routing {
@@ -59,7 +60,9 @@ Awaited AwaitedBy(const ShardOp& op, const SlotRoutes& routes, const Groups& gro
 Reply TimeoutReply(const ShardOp& op, const SlotRoutes& routes, const Groups& groups,
                    Clock::Duration deadline) {
   const std::string where = Whereabouts(op, op.gid);
-  if (op.changes_keys() && (op.in_doubt || (op.batch != nullptr && op.batch->doubts > 0))) {
+  const bool changes_keys = op.changes_keys() && !(KDB_MUTANT(group_read_is_never_unknown) &&
+                                                   op.command->pop == redis::Pop::kStreamGroup);
+  if (changes_keys && (op.in_doubt || (op.batch != nullptr && op.batch->doubts > 0))) {
     return Reply::Error(ReplyKind::kUnknown, UnansweredText(where, deadline));
   }
   return Reply::Error(ReplyKind::kTimeout,

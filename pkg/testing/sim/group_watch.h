@@ -33,6 +33,12 @@ class GroupWatch {
   // A replica runs again: its log has all that it had applied, for that was durable before.
   void Started(const raft::RaftStatus& status);
 
+  // The index and the term of the newest entry that any replica has written to its state.
+  std::pair<raft::Index, raft::Term> NewestApplied() const {
+    if (applied_.empty()) return {0, 0};
+    return {applied_.rbegin()->first, applied_.rbegin()->second.term};
+  }
+
  private:
   struct Committed {
     raft::Term term = 0;

@@ -24,6 +24,9 @@ KvMember::KvMember(const MemberServices& services, const datadir::Identity& iden
       links_(world(), machine().endpoint(), machine().thread(SimMachine::kMover),
              StreamLinks::User::kMover) {
   machine().thread(SimMachine::kApply).SetLatency({}, own_.apply_delay);
+  if (world().scenario.queues && world().scenario.has_short_sessions()) {
+    world().sent_logs.try_emplace(self_.gid, birth_);
+  }
 }
 
 KvMember::~KvMember() {

@@ -7,6 +7,7 @@
 #include <memory>
 #include <utility>
 
+#include "pkg/base/check.h"
 #include "pkg/redis/databases.h"
 
 namespace kdb::sim {
@@ -50,9 +51,11 @@ void QueueUser::SendPipeline(uint8_t database, std::vector<Words> commands, Then
     const auto order = std::make_shared<routing::ClientHandle>();  // lives until the last reply
     for (const Words& args : commands) {
       world_.trace.Note(name_, "database {}: {:.20}", database, fmt::join(args, " "));
+      const std::vector<std::string_view> views(args.begin(), args.end());
+      const redis::Command* row = nullptr;
+      KDB_CHECK(redis::Resolve(views, &row).ok(), "{} is no command", fmt::join(args, " "));
       proxy_.router().Submit(
-          *redis::FindCommand(args[0]), {args.begin(), args.end()},
-          {resp::Version::kResp2, database}, *order,
+          *row, views, {resp::Version::kResp2, database}, *order,
           [this, args, then, order, began = world_.loop.Now()](const std::string& bytes) {
             const resp::Reply reply = Read(args, began, bytes);
             if (then) then(reply);

@@ -99,13 +99,27 @@ bool Queues::Finish(const std::vector<Call>& calls) {
       flushed = std::max(flushed, call.ret);
     }
   }
-  // If a session expires in the apply round of its pop, the reply never reaches the engine.
-  const bool sees_all_pops =
-      world_.scenario.replica.expiry.session_silence >= ReplicaDefaults().expiry.session_silence;
+  const bool sees_all_pops = ReplayLogs();
   for (std::string& problem : world_.elements.Check(flushed, sees_all_pops)) {
     world_.Problem(std::move(problem));
   }
   return world_.problems.empty();
+}
+
+// If a session expires in the apply round of its pop, the reply never reaches an engine.
+bool Queues::ReplayLogs() {
+  kv::ShardOptions options = world_.scenario.replica.shard;
+  if (world_.scenario.backups) options.rules = {};  // as in KvMember
+  bool whole = true;
+  for (const auto& [gid, log] : world_.sent_logs) {
+    const absl::Status status =
+        log.Replay(world_.Watch(/*machine=*/0, gid, /*member=*/0).NewestApplied(), options,
+                   [this](std::string_view result) { world_.elements.Logged(result); });
+    KDB_CHECK(status.ok() || absl::IsNotFound(status), "{}", status.ToString());
+    world_.trace.Note("queues", "replay of group {}: {}", gid, status.ToString());
+    whole &= status.ok();
+  }
+  return whole;
 }
 
 // The first round waits for the last tries, the second for the elements that are put back.
@@ -194,7 +208,10 @@ bool Queues::Ask(uint8_t database, Words args, const QueueUser::Then& then) {
 
 void Queues::CheckPages() {
   const Scenario& scenario = world_.scenario;
-  if (!scenario.queues && !scenario.drawn && !scenario.copies && !scenario.has_bank()) return;
+  if (!scenario.queues && !scenario.drawn && !scenario.copies && !scenario.has_bank() &&
+      !scenario.has_deliveries()) {
+    return;
+  }
   const auto pause = std::chrono::seconds(1);
   const testing::SimLoop::Duration end = world_.loop.Now() + kQueueLimit;
   for (Leftovers left = Audit(); left.garbage + left.open_copies > 0; left = Audit()) {

@@ -47,6 +47,8 @@ class Queues {
   void CheckShortLivedPush();
   void EmptyAll();
   void Empty(const QueueKey& key);
+  // Returns whether the ledger now knows every pop of the logs.
+  bool ReplayLogs();
   // Waits for the reply. False: it is an error.
   bool Ask(uint8_t database, Words args, const QueueUser::Then& then = {});
   // Audits every replica, and returns what the leaders have left.

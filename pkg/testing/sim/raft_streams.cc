@@ -44,8 +44,10 @@ void RaftStreams::SetPeers(std::vector<raftnode::Peer> peers, raft::Index member
 }
 
 void RaftStreams::Send(std::vector<raft::Message> messages) {
+  const auto log = world_.sent_logs.find(self_.gid);
   for (raft::Message& m : messages) {
     world_.Watch(endpoint_, self_.gid, self_.id).Sent(m);
+    if (log != world_.sent_logs.end()) log->second.Note(m);
     if (world_.on_sent) world_.on_sent(endpoint_, m);
     const auto has_data = [](const raft::Entry& entry) { return !entry.data.view().empty(); };
     if (world_.lose_entries.contains(endpoint_) && std::ranges::any_of(m.entries, has_data))

@@ -146,6 +146,7 @@ Scenario Scenario::FromSeed(uint64_t seed) {
   s.mover.catch_up_bytes = OneOf<size_t>(random, {20, 200, 2 << 20});
   s.mover.precious_bytes = OneOf<size_t>(random, {0, 8 << 20});
   if (seed > 1500 && seed % 2 == 0) s.replica.hash_check.range_bytes = 1 + seed % 5 * 5000;
+  s.deliveries = random.OneIn(3) && seed > 2000 && !s.quiet;
   return s;
 }
 
@@ -154,7 +155,7 @@ Scenario Scenario::WithRescue() const {
   Scenario s = *this;
   s.rescue = s.rounds = true;
   s.quiet = s.upgrades = s.flushes = s.queues = s.drawn = s.lulls = s.copies = s.bank = false;
-  s.rollbacks = s.order = s.router.strict_order = false;
+  s.rollbacks = s.deliveries = s.order = s.router.strict_order = false;
   std::erase(s.faults, Fault::kClock);
   if (s.faults.empty()) s.faults.push_back(Fault::kKill);
   s.fault_gap = OneOf(random, {milliseconds(500), milliseconds(1500)});

@@ -115,6 +115,9 @@ struct Scenario {
   std::chrono::milliseconds max_fault_time() const { return 5 * fault_time; }
   testing::NetworkOptions calm;  // the network without kWeather
   server::KvReplicaOptions replica = ReplicaDefaults();
+  bool has_short_sessions() const {
+    return replica.expiry.session_silence < server::KvReplicaOptions().expiry.session_silence;
+  }
   uint64_t snapshot_bytes_per_second = 0;  // as member::SnapshotOptions
   uint32_t snapshot_part_bytes = 256 << 10;
   routing::RouterOptions router;
@@ -144,6 +147,10 @@ struct Scenario {
   std::optional<std::chrono::milliseconds> finalize_after;  // nullopt: only a call finalizes
 
   bool copies = false;  // more clients copy and rename a sorted set in steps (copies/copies.h)
+
+  // More clients read and acknowledge the entries of a stream (deliveries/deliveries.h).
+  bool deliveries = false;
+  bool has_deliveries() const { return deliveries && !flushes; }
 
   bool leases = false;  // kv servers run with lease-reads, unless own settings or a release say no
 

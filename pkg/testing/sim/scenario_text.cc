@@ -102,6 +102,7 @@ void VisitSettings(Scenario& s, Visit visit) {
   visit("step-work", s.replica.shard.rules.limits.work_per_step);
   visit("at-once", s.replica.shard.rules.limits.elements_at_once);
   visit("lease-ms", s.replica.shard.rules.limits.copy_lease_ms);
+  visit("deliveries", s.deliveries);
   visit("rounds", s.rounds);
   visit("bank", s.bank);
   visit("order", s.order);

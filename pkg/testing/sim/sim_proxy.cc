@@ -15,7 +15,7 @@ SimProxy::SimProxy(World& world, int number)
       endpoint_(kFirstProxy + static_cast<testing::EndpointId>(number)),
       clock_(world.loop, kEpochMs),
       executor_(world.loop.NewExecutor(name_)),
-      links_(world, endpoint_, *executor_, StreamLinks::User::kProxy) {
+      links_(world, endpoint_, *executor_, StreamLinks::User::kProxy, &link_watch_) {
   executor_->SetLatency(std::chrono::microseconds(0), std::chrono::microseconds(20));
 }
 
@@ -82,6 +82,7 @@ void SimProxy::Kill() {
   coordinator_.reset();
   router_.reset();
   executor_->Drop();
+  link_watch_.Forget();
 }
 
 void SimProxy::SetDrift(double ppm) {

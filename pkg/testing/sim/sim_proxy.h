@@ -9,6 +9,7 @@
 #include "pkg/routing/router.h"
 #include "pkg/testing/fake_clock.h"
 #include "pkg/testing/sim/catalog_follower.h"
+#include "pkg/testing/sim/excuses/link_watch.h"
 #include "pkg/testing/sim/proxy_waiters.h"
 #include "pkg/testing/sim/returns/sim_gossip.h"
 #include "pkg/testing/sim/stream_links.h"
@@ -35,6 +36,7 @@ class SimProxy final {
   testing::EndpointId endpoint() const { return endpoint_; }
   testing::SimExecutor& executor() { return *executor_; }
   routing::Router& router() { return *router_; }
+  const LinkWatch& link_watch() const { return link_watch_; }
   // They count over all lives.
   routing::RouterMetrics router_metrics() { return routing::RouterMetrics(metrics_); }
   // Only in scenarios with queues.
@@ -54,6 +56,7 @@ class SimProxy final {
   testing::FakeClock clock_;
   obs::Registry metrics_;
   std::unique_ptr<testing::SimExecutor> executor_;
+  LinkWatch link_watch_{world_};
   StreamLinks links_;
   std::unique_ptr<routing::Router> router_;
   std::unique_ptr<rounds::Coordinator> coordinator_;

@@ -16,6 +16,7 @@
 #include "pkg/testing/sim/clock_watch.h"
 #include "pkg/testing/sim/cluster.h"
 #include "pkg/testing/sim/copies/copies.h"
+#include "pkg/testing/sim/deliveries/deliveries.h"
 #include "pkg/testing/sim/drawn/lull.h"
 #include "pkg/testing/sim/drawn/table_client.h"
 #include "pkg/testing/sim/excuses/trouble_watch.h"
@@ -100,6 +101,7 @@ class Simulation {
   Messages messages_;
   Queues queues_;
   Copies copies_;
+  Deliveries deliveries_{world_, cluster_};
   Bank bank_;
   TableClients table_clients_;
   Pipelines pipelines_;
@@ -150,8 +152,8 @@ Report Simulation::Run() {
       Require(TakeChanges(), "a change of the members of a healthy group did not end") &&
       Require(LevelIsRaised(), "the apply level was not raised") && bank_.AwaitSettled() &&
       Require(!backups_ || backups_->Finish(), "no backup of a healthy cluster") &&
-      queues_.Finish(log_.calls()) && copies_.Finish() && UseAll() && ScaleWithoutFaults() &&
-      pipelines_.Finish() && bank_.Finish()) {
+      queues_.Finish(log_.calls()) && copies_.Finish() && deliveries_.Finish() && UseAll() &&
+      ScaleWithoutFaults() && pipelines_.Finish() && bank_.Finish()) {
     if (!world_.scenario.flushes) CheckAccounts(log_.calls(), world_);
     queues_.CheckPages();
     CheckGroups();
@@ -173,6 +175,7 @@ void Simulation::RunFaults() {
   Watch();
   queues_.Start();
   copies_.Start();
+  deliveries_.Start();
   bank_.Start();
   table_clients_.Start();
   pipelines_.Start();
@@ -229,6 +232,7 @@ void Simulation::PauseClients() {
   for (const auto& client : clients_) client->Stop();
   table_clients_.Stop();
   copies_.Stop();
+  deliveries_.Stop();
   bank_.Stop();
 }
 
@@ -236,6 +240,7 @@ void Simulation::ResumeClients() {
   for (const auto& client : clients_) client->Start();
   table_clients_.Start();
   copies_.Start();
+  deliveries_.Start();
   bank_.Start();
 }
 

@@ -190,6 +190,7 @@ absl::Status SlotWatch::Written(uint64_t gid, const storage::Reader& state,
     }
     KDB_CHECK(had_it || now.record.state == SlotState::kImporting || now.records == 0,
               "group {} has {} records of slot {}, which is absent", gid, now.records, slot);
+    deletions_[slot] = std::max(deletions_[slot], now.record.deletion);
     group.slots[slot] = std::move(now);
   }
   if (freezes) CheckHandovers(gid);
@@ -292,11 +293,6 @@ void SlotWatch::CheckHandovers(uint64_t gid) const {
     KDB_CHECK(slots <= portion_slots, "the handover from group {} to {} stops {} slots, not {}",
               gid, target, slots, portion_slots);
   }
-}
-
-uint32_t SlotWatch::LevelOf(uint64_t gid) const {
-  const auto group = groups_.find(gid);
-  return group == groups_.end() ? 0 : group->second.level;
 }
 
 uint64_t SlotWatch::EpochInCatalog(shard::Slot slot) const {

@@ -54,8 +54,8 @@ class SlotWatch {
   std::function<absl::Status(uint64_t gid, const storage::Reader&, const exec::SlotSet&)> on_newer;
   size_t portion_slots = shard::kSlots;
 
-  // 0 if the group has written nothing yet.
-  uint32_t LevelOf(uint64_t gid) const;
+  // The rev at which the slot has last lost a key of database 0, in any group. 0: it never has.
+  uint64_t NewestDeletion(shard::Slot slot) const { return deletions_[slot]; }
   // How many groups can move slots, by their apply level.
   int groups_that_move() const;
   // Newer states of any group.
@@ -113,6 +113,7 @@ class SlotWatch {
   const OnHeld on_held_;
   std::map<uint64_t, Group> groups_;
   std::array<Holder, shard::kSlots> holders_{};
+  std::array<uint64_t, shard::kSlots> deletions_{};
   uint64_t writes_ = 0;
   uint64_t moved_ = 0;
   uint64_t decisions_ = 0;

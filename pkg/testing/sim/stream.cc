@@ -87,7 +87,10 @@ void Stream::OpenSession(uint64_t request_id) {
 void Stream::TellApplyLevel(uint32_t level) {
   if (level == told_level_) return;
   told_level_ = level;
-  ToProxy([level](routing::ShardLinkHandler& h) { h.OnApplyLevel(level); });
+  ToProxy([self = Self(), level](routing::ShardLinkHandler& h) {
+    self->on_level(level);
+    h.OnApplyLevel(level);
+  });
 }
 
 void Stream::WatchApplyLevel(SimServer& server) {
@@ -122,7 +125,9 @@ void Stream::ToReplica(Call call) {
 void Stream::ToProxy(Answer answer) {
   ToClient([self = Self(), answer = std::move(answer)] {
     self->executor_.Post([self, answer] {
-      if (!self->abandoned()) answer(self->handler_);
+      if (self->abandoned()) return;
+      self->on_answer();
+      answer(self->handler_);
     });
   });
 }

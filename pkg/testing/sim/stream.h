@@ -27,6 +27,10 @@ class Stream final : public Connection {
 
   void Announce(const std::string& leader) override;
 
+  // These run just before the handler gets any answer, or the group's feature version.
+  std::function<void()> on_answer = [] {};
+  std::function<void(uint32_t)> on_level = [](uint32_t /*level*/) {};
+
  private:
   using Answer = std::function<void(routing::ShardLinkHandler&)>;
 

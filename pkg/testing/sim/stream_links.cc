@@ -9,10 +9,16 @@ namespace kdb::sim {
 
 class StreamLinks::Link final : public routing::ShardLink {
  public:
-  Link(StreamLinks& owner, SimServer* server, routing::ShardLinkHandler& handler)
+  Link(StreamLinks& owner, uint64_t gid, SimServer* server, routing::ShardLinkHandler& handler)
       : owner_(owner),
+        gid_(gid),
         stream_(Stream::Open(owner.world_, owner.endpoint_, owner.executor_, server, handler)) {
     owner_.links_.push_back(this);
+    if (owner_.watch_ == nullptr) return;
+    stream_->on_answer = [watch = owner_.watch_, gid] { watch->NoteAnswer(gid); };
+    stream_->on_level = [watch = owner_.watch_, gid](uint32_t level) {
+      watch->NoteLevel(gid, level);
+    };
   }
   ~Link() override {
     stream_->Abandon();
@@ -24,9 +30,11 @@ class StreamLinks::Link final : public routing::ShardLink {
     Send([stream = stream_, session] { stream->CloseSession(session); });
   }
   void SendWrite(std::string batch) override {
+    if (owner_.watch_ != nullptr) owner_.watch_->NoteSent(gid_, LinkWatch::kWrites, batch);
     Send([stream = stream_, batch = std::move(batch)] { stream->SendWrite(batch); });
   }
   void SendRead(uint64_t id, std::string batch) override {
+    if (owner_.watch_ != nullptr) owner_.watch_->NoteSent(gid_, LinkWatch::kReads, batch);
     stream_->SendRead(id, std::move(batch));
   }
 
@@ -39,12 +47,13 @@ class StreamLinks::Link final : public routing::ShardLink {
   }
 
   StreamLinks& owner_;
+  const uint64_t gid_;
   const std::shared_ptr<Stream> stream_;  // shared with what is under way
 };
 
-std::unique_ptr<routing::ShardLink> StreamLinks::Connect(uint64_t, const std::string& address,
+std::unique_ptr<routing::ShardLink> StreamLinks::Connect(uint64_t gid, const std::string& address,
                                                          routing::ShardLinkHandler& handler) {
-  return std::make_unique<Link>(*this, world_.HostAt(address), handler);
+  return std::make_unique<Link>(*this, gid, world_.HostAt(address), handler);
 }
 
 void StreamLinks::Break(const std::string& why) {

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "pkg/routing/shard_link.h"
+#include "pkg/testing/sim/excuses/link_watch.h"
 #include "pkg/testing/sim/world.h"
 
 namespace kdb::sim {
@@ -15,9 +16,10 @@ class StreamLinks final : public routing::ShardLinkFactory {
  public:
   enum class User { kProxy, kMover };  // what a mover sends passes World::hold_back
 
-  // `world` and `executor`, on which handlers are called, outlive it.
-  StreamLinks(World& world, testing::EndpointId endpoint, testing::SimExecutor& executor, User user)
-      : world_(world), endpoint_(endpoint), executor_(executor), user_(user) {}
+  // `world` and `executor`, on which handlers are called, outlive it. So does `watch`, if any.
+  StreamLinks(World& world, testing::EndpointId endpoint, testing::SimExecutor& executor, User user,
+              LinkWatch* watch = nullptr)
+      : world_(world), endpoint_(endpoint), executor_(executor), user_(user), watch_(watch) {}
 
   std::unique_ptr<routing::ShardLink> Connect(uint64_t gid, const std::string& address,
                                               routing::ShardLinkHandler& handler) override;
@@ -30,6 +32,7 @@ class StreamLinks final : public routing::ShardLinkFactory {
   const testing::EndpointId endpoint_;
   testing::SimExecutor& executor_;
   const User user_;
+  LinkWatch* const watch_;
   std::vector<Link*> links_;  // open ones, oldest first
 };
 

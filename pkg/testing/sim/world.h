@@ -14,6 +14,7 @@
 #include "pkg/testing/sim/element_ledger.h"
 #include "pkg/testing/sim/excuses/troubles.h"
 #include "pkg/testing/sim/group_watch.h"
+#include "pkg/testing/sim/replay/sent_log.h"
 #include "pkg/testing/sim/scenario.h"
 #include "pkg/testing/sim/slot_history.h"
 #include "pkg/testing/sim/slot_watch.h"
@@ -93,6 +94,8 @@ struct World {
                   }};
   Troubles troubles;
   ElementLedger elements;
+  // By shard group. Only runs with queues and short sessions keep them.
+  std::map<uint64_t, SentLog> sent_logs;
   uint64_t put_backs = 0;  // of elements whose consumers had left
   Volume catalogs;         // each version once
   Volume reports;          // from groups to meta

@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
 #include "pkg/base/settled_clock.h"
 #include "pkg/shard/feature_versions.h"
+#include "pkg/testing/sim/kv_member.h"
 
 namespace kdb::sim {
 namespace {
@@ -31,9 +33,10 @@ void TroubleWatch::Look() {
   NoteService(all_serve);
   const Time now = world_.loop.Now();
   // A proxy learns of a new feature version from the leader, so only once the groups serve.
+  NoteLevels();
   NoteSince(IsUpgraded(), now, raised_since_);
   const bool known = raised_since_ && world_.troubles.served_at >= *raised_since_ + kSearchTime;
-  NoteSince(known, now, world_.troubles.upgraded_since);
+  NoteSince(known && ProxiesHaveLevels(), now, world_.troubles.upgraded_since);
   if (!world_.scenario.Has(Fault::kClock)) return;
   // A member believes a clock only after it has settled, also one that is right again. The groups
   // do not follow at the same moment, so the last one gets as much time again.
@@ -63,6 +66,7 @@ bool TroubleWatch::ReachesProxies(const SimServer& leader) const {
 
 void TroubleWatch::NoteService(bool all_serve) {
   const Time now = world_.loop.Now();
+  const Time last_look = std::exchange(looked_at_, now);
   if (!all_serve) {
     outage_since_ = outage_since_.value_or(now);
     served_since_ = now;
@@ -73,12 +77,34 @@ void TroubleWatch::NoteService(bool all_serve) {
   if (now - served_since_ < kSearchTime + backoff) return;
   outage_since_.reset();
   world_.troubles.served_at = now;
+  world_.troubles.spare.NoteService(last_look, now);
+}
+
+// A leader that has just restarted may not have applied its whole log yet.
+void TroubleWatch::NoteLevels() {
+  for (const auto& group : cluster_.groups()) {
+    if (group->gid() == 0) continue;
+    uint32_t& level = levels_[group->gid()];
+    const SimServer* leader = group->leader();
+    if (leader != nullptr) level = std::max(level, leader->kv()->replica().apply_level());
+  }
 }
 
 bool TroubleWatch::IsUpgraded() const {
   std::set<uint32_t> levels;
-  for (const ServerGroup* group : ShardGroups()) levels.insert(world_.slots.LevelOf(group->gid()));
+  for (const ServerGroup* group : ShardGroups()) levels.insert(levels_.at(group->gid()));
   return levels.size() == 1 && *levels.begin() >= shard::kRelease08.groups;
+}
+
+// A proxy without commands for a group may have no stream to it.
+bool TroubleWatch::ProxiesHaveLevels() const {
+  return std::ranges::none_of(world_.catalog.slots(), [this](const catalog::SlotRange& range) {
+    const auto level = levels_.find(range.gid());
+    return level != levels_.end() &&
+           std::ranges::any_of(cluster_.proxies(), [&](const auto& proxy) {
+             return proxy->link_watch().IsBehind(range.gid(), level->second);
+           });
+  });
 }
 
 // One wrong clock in a group is no excuse, unless the group may have had a single voter.

@@ -33,13 +33,17 @@ class TroubleWatch {
   bool Serves(const ServerGroup& group);
   bool ReachesProxies(const SimServer& leader) const;
   void NoteService(bool all_serve);
+  void NoteLevels();
   bool IsUpgraded() const;
+  bool ProxiesHaveLevels() const;
   bool ClocksAreInStep() const;
   std::vector<const ServerGroup*> ShardGroups() const;
 
   World& world_;
   const Cluster& cluster_;
-  std::map<uint64_t, Goal> goals_;  // by group
+  std::map<uint64_t, Goal> goals_;       // by group
+  std::map<uint64_t, uint32_t> levels_;  // by group; 0 until it has had a leader
+  Time looked_at_{0};
   // An outage lasts until the proxies have had the time to recover from it.
   std::optional<Time> outage_since_ = Time(0);
   Time served_since_{0};

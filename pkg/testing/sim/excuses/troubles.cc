@@ -12,7 +12,7 @@ bool BeganBefore(Troubles::Time began, const std::optional<Troubles::Time>& sinc
 bool MayForgetOutcomes(const Scenario& scenario) {
   const server::KvReplicaOptions real;
   const kv::Rules& rules = scenario.replica.shard.rules;
-  return scenario.moves || scenario.replica.expiry.session_silence < real.expiry.session_silence ||
+  return scenario.moves || scenario.has_short_sessions() ||
          rules.session_window_batches < real.shard.rules.session_window_batches ||
          rules.session_window_bytes < real.shard.rules.session_window_bytes;
 }
@@ -22,8 +22,9 @@ bool MayForgetOutcomes(const Scenario& scenario) {
 bool Troubles::ExcusesSilence(const Scenario& scenario, Time began, std::string_view error) const {
   if (!error.starts_with("UNKNOWN ") && !error.starts_with("TIMEOUT ")) return false;
   if (Mentions(error, "no longer has the outcome")) return MayForgetOutcomes(scenario);
-  // Batches of a few ops overload a healthy cluster, and a busy group delays its users.
-  return scenario.has_tiny_batches() || served_at < began + kCommandTime;
+  if (served_at < began + kCommandTime) return true;
+  // Batches of a few ops can overload a healthy cluster.
+  return spare.HadBacklogSince(began) && spare.Since(began) < kSpareTime;
 }
 
 bool Troubles::ExcusesUpgrade(Time began, std::string_view error) const {

@@ -3,7 +3,9 @@
 #include <gtest/gtest.h>
 
 #include "pkg/base/check.h"
+#include "pkg/testing/sim/excuses/link_watch.h"
 #include "pkg/testing/sim/excuses/trouble_watch.h"
+#include "pkg/wire/batch.h"
 
 namespace kdb::sim {
 namespace {
@@ -22,8 +24,8 @@ class TroublesTest : public ::testing::Test {
   static Scenario TwoGroups() {
     Scenario scenario;
     scenario.shards = 2;
-    scenario.rounds = scenario.bank = true;  // otherwise no watch follows the groups' states
     scenario.spare_servers = 0;
+    scenario.router.max_batch_ops = 3;
     scenario.faults = {Fault::kClock};
     return scenario;
   }
@@ -65,6 +67,39 @@ TEST_F(TroublesTest, AnOutageOfMetaIsNoExcuse) {
   Pass(seconds(10));
   for (const auto& server : cluster_.meta().servers()) server->Stop(End::kKill);
   EXPECT_FALSE(ExcusesSilence(Pass(seconds(10))));
+}
+
+TEST_F(TroublesTest, OnlyABacklogThatLeavesLittleTimeIsAnExcuse) {
+  Pass(seconds(10));
+  const Troubles::Time began = Pass(seconds(10));
+  const Troubles::Time now = world_.loop.Now();
+  world_.troubles.spare.NoteBacklog(began + seconds(3), now);
+  EXPECT_FALSE(ExcusesSilence(began));
+  world_.troubles.spare.NoteBacklog(began + seconds(2), now);
+  EXPECT_TRUE(ExcusesSilence(began));
+}
+
+TEST_F(TroublesTest, ABacklogIsABatchThatFollowsTheAnswerToAFullOne) {
+  const auto batch_of = [](size_t ops) {
+    wire::BatchBuilder builder;
+    wire::Op op;
+    op.commands = {{"get", "key"}};
+    for (size_t i = 0; i < ops; ++i) builder.AddOp(op);
+    return builder.Finish({});
+  };
+  LinkWatch links(world_);
+  const auto waits = [&](size_t ops, milliseconds pause) {
+    const Troubles::Time began = Pass(seconds(1)) + seconds(1);
+    links.NoteSent(1, LinkWatch::kReads, batch_of(ops));
+    links.NoteAnswer(1);
+    world_.loop.RunFor(pause);
+    links.NoteSent(1, LinkWatch::kReads, batch_of(1));
+    return world_.troubles.spare.HadBacklogSince(began);
+  };
+  const size_t full = world_.scenario.router.max_batch_ops;
+  EXPECT_FALSE(waits(full - 1, milliseconds(0)));
+  EXPECT_FALSE(waits(full, milliseconds(5)));
+  EXPECT_TRUE(waits(full, milliseconds(0)));
 }
 
 TEST_F(TroublesTest, ACommandIsTooNewOnlyBeforeTheUpgradeHasEnded) {

@@ -74,7 +74,7 @@ GrayCase GrayCaseOf(uint64_t seed, std::optional<Course> course) {
 // The lasting fault takes about a minute, so the load is light and the other faults are brief.
 void Lighten(Scenario& s) {
   s.quiet = s.upgrades = s.moves = s.flushes = s.queues = s.drawn = s.lulls = s.copies = false;
-  s.bank = s.order = s.rollbacks = s.router.strict_order = false;
+  s.bank = s.order = s.rollbacks = s.deliveries = s.router.strict_order = false;
   s.spare_servers = 0;
   s.clients_per_proxy = 2;
   s.think = std::chrono::milliseconds(150);

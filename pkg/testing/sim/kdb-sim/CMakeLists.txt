@@ -50,5 +50,6 @@ sim_test(RollbackBankSeeds 21 4 ${bank} rollbacks=1 backups=1 moves=1 shards=2 d
 sim_test(RescueSeeds 1 21 rescue=1)
 sim_test(ReturnSeeds 1 21 rescue=1 returns=1 moves=0 backups=0)
 sim_test(LeaseSeeds 1 21 leases=1 proxies=2 faults=clock,freeze,partition,one-way,weather,transfer,kill,power-off,members)
+sim_test(DeliverySeeds 1 21 deliveries=1 flushes=0 quiet=0)
 sim_test(ColdSeeds 1501 21 cold=1)
 sim_test(GraySeeds 0 88 gray=1)

@@ -85,9 +85,9 @@ void AccountHistory::Done(size_t transaction, std::vector<Sight> sights, int64_t
 }
 
 void AccountHistory::Aborted(size_t transaction, std::vector<size_t> watched, int64_t watch_call,
-                             int64_t now) {
+                             int64_t now, std::function<bool()> lost_neighbor) {
   Refused(transaction);
-  aborts_.push_back({transaction, std::move(watched), watch_call, now});
+  aborts_.push_back({transaction, std::move(watched), watch_call, now, std::move(lost_neighbor)});
 }
 
 std::string AccountHistory::Check(std::span<const std::string> accounts) const {
@@ -160,6 +160,7 @@ std::string AccountHistory::CheckAborts(const Writers& writers) const {
       return std::ranges::any_of(writers[account], overlaps);
     };
     if (std::ranges::any_of(aborted.watched, was_written)) continue;
+    if (aborted.lost_neighbor && aborted.lost_neighbor()) continue;
     return fmt::format("transaction {} was aborted, but no watched key changed",
                        aborted.transaction);
   }

@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
@@ -39,7 +40,9 @@ class AccountHistory {
   // It was not executed, and never will be. Without Done or Refused, its outcome is unknown.
   void Refused(size_t transaction) { transactions_[transaction].outcome = Outcome::kNothing; }
   // It got a null, which needs a write to one of the `watched` accounts since their WATCH was sent.
-  void Aborted(size_t transaction, std::vector<size_t> watched, int64_t watch_call, int64_t now);
+  // If it watched absent keys, Check asks `lost_neighbor` whether one's slot has lost a key since.
+  void Aborted(size_t transaction, std::vector<size_t> watched, int64_t watch_call, int64_t now,
+               std::function<bool()> lost_neighbor = {});
 
   // Returns the first violation, or nothing. No write came after `accounts` were read.
   std::string Check(std::span<const std::string> accounts) const;
@@ -58,6 +61,7 @@ class AccountHistory {
     std::vector<size_t> watched;
     int64_t from = 0;
     int64_t to = 0;
+    std::function<bool()> lost_neighbor;
   };
   using Writers = std::vector<std::vector<size_t>>;  // by account, then by entry
   class Graph;

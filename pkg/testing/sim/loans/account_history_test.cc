@@ -60,6 +60,15 @@ TEST_F(AccountHistoryTest, AnAbortNeedsAConcurrentWriteToAWatchedAccount) {
   EXPECT_EQ(check({2}, 1, 30), wrong);
 }
 
+TEST_F(AccountHistoryTest, TheAbortOfAnAbsentKeyNeedsADeletionInItsSlot) {
+  Acknowledge();
+  bool deleted = false;
+  history_.Aborted(history_.Begin(0, 2, 30), {}, 21, 30, [&deleted] { return deleted; });
+  EXPECT_EQ(Check(), "transaction 1 was aborted, but no watched key changed");
+  deleted = true;
+  EXPECT_EQ(Check(), "");
+}
+
 TEST_F(AccountHistoryTest, FindsARefusedTransactionThatRan) {
   history_.Refused(0);
   EXPECT_EQ(Check("", ""), "");

@@ -43,7 +43,10 @@ std::string Credit(size_t transaction) { return AccountHistory::Entry('+', trans
 }  // namespace
 
 Accounts::Accounts() {
-  for (size_t i = 0; i < kCount; ++i) keys.push_back(BankKey("account", i));
+  for (size_t i = 0; i < kCount; ++i) {
+    keys.push_back(BankKey("account", i));
+    vacant_keys.push_back(BankKey("vacant", i));
+  }
 }
 
 void Teller::Act() {
@@ -142,7 +145,8 @@ void Teller::TransferByFamiliarScript(size_t from, size_t to) {
 
 // WATCH is cut by group. The two values count as seen at the moment of the transaction.
 void Teller::Watch(size_t from, size_t to, size_t third) {
-  const Words question{std::string(redis::kKdbWatch.name), Key(from), Key(third)};
+  const Words question{std::string(redis::kKdbWatch.name), Key(from), Key(third),
+                       accounts_.vacant_keys[from]};
   const int64_t call = Now();
   Command(question, [=, this](const resp::Reply& versions) {
     if (IsError(versions)) return;
@@ -159,8 +163,9 @@ void Teller::Watch(size_t from, size_t to, size_t third) {
   });
 }
 
-// It overwrites the source. So a change that WATCH misses loses an entry. An account that does not
-// exist yet may abort it when another client deletes a key of the slot (docs/guarantees.md).
+// It overwrites the source. So a change that WATCH misses loses an entry. "A watched key that does
+// not exist can also abort the transaction when another key of its slot is deleted." That needs one
+// more event, such as a lock, and a bank has those all the time.
 void Teller::TransferIfUnchanged(const Sights& seen, size_t to,
                                  std::vector<routing::WatchedKey> watches, int64_t watch_call) {
   const size_t id = Begin(2);
@@ -168,11 +173,16 @@ void Teller::TransferIfUnchanged(const Sights& seen, size_t to,
     ++accounts_.transfers;
     return Sights{seen[0], seen[1], BeforeAppend(to, reply.elements.at(1))};
   };
-  const bool absent =
-      std::ranges::any_of(watches, [](const auto& w) { return w.version % 2 == 1; });
+  // The version of an absent key is 2 x its group's rev + 1.
+  const auto lost_neighbor = [&slots = world_.slots, watches] {
+    return std::ranges::any_of(watches, [&slots](const routing::WatchedKey& watch) {
+      return watch.version % 2 == 1 &&
+             slots.NewestDeletion(shard::SlotOf(watch.key)) > watch.version / 2;
+    });
+  };
   const Then record = Record(id, sights_of, [=, this] {
-    if (absent) return accounts_.history.Refused(id);
-    accounts_.history.Aborted(id, {seen[0].account, seen[1].account}, watch_call, Now());
+    accounts_.history.Aborted(id, {seen[0].account, seen[1].account}, watch_call, Now(),
+                              lost_neighbor);
   });
   Transaction({{"set", Key(seen[0].account), seen[0].text.value_or("") + Debit(id)},
                {"append", Key(to), Credit(id)}},

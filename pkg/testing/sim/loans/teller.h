@@ -19,6 +19,7 @@ struct Accounts {
   Accounts();
 
   Words keys;
+  Words vacant_keys;  // one in the slot of each account; nobody writes them
   AccountHistory history;
   uint64_t transfers = 0;  // that were acknowledged
 };

@@ -44,6 +44,9 @@ inline constexpr std::string_view kShortLogs =
 inline constexpr std::string_view kUnnoticedEnd =
     "does not notice that its log lost its end|starts with a log up to";
 inline constexpr std::string_view kQueues = "queues=1 quiet=0";
+inline constexpr std::string_view kDeliveries =
+    "deliveries=1 flushes=0 quiet=0 upgrades=0 queues=0 drawn=0 lulls=0 bank=0 shards=1 moves=0 "
+    "proxies=2 think=10ms deadline=700ms gap=500ms calls=500 faults=power-off,partition,freeze";
 inline constexpr std::string_view kShortLeases =
     "copies=1 step-work=700 at-once=2 lease-ms=3 page-bytes=48 upgrades=0 quiet=0 think=5ms";
 inline constexpr std::string_view kBusyBackups =
@@ -273,10 +276,21 @@ inline constexpr Mutant kMutants[] = {
      100, "sleeps beside an element", kQueues},
     {"late_element_dropped", "an element that was popped for a client that has left is lost",
      Finder::kCluster, 50, "elements were lost", kQueues},
-    {"put_back_gives_up", "a put-back that has timed out is not sent again", Finder::kCluster, 200,
-     "has not put one back", "queues=1 quiet=0 deadline=700ms gap=150ms"},
+    {"put_back_gives_up", "a put-back that has timed out is not sent again", Finder::kCluster, 50,
+     "has not put one back",
+     "queues=1 quiet=0 upgrades=0 drawn=0 lulls=0 bank=0 moves=0 flushes=0 copies=0 shards=1 "
+     "proxies=2 think=5ms batch-ops=1 deadline=300ms gap=150ms time=12s "
+     "faults=slow-disk,weather,transfer"},
     {"awaited_keys_unmarked", "a later command takes an element from a blocked client",
      Finder::kCluster, 20, "has missed a push", kQueues},
+
+    // Consumer groups.
+    {"group_keeps_position", "XREADGROUP does not move its group past the entries that it delivers",
+     Finder::kCluster, 5, "delivered as new twice", kDeliveries},
+    {"delivery_is_not_pending", "an entry is lost if its reply is", Finder::kCluster, 5,
+     "is not pending before XACK", kDeliveries},
+    {"group_read_is_never_unknown", "an XREADGROUP that a failover cuts off claims not to have run",
+     Finder::kCluster, 50, "no read can have taken it", kDeliveries},
 
     // Copies in steps.
     {"copy_ignores_changed_source", "a copy mixes pages from before and after a write",
@@ -338,6 +352,8 @@ inline constexpr Mutant kMutants[] = {
     {"outcome_sets_counts", "a return overwrites the counts of keys that came beside a locked one",
      Finder::kKvTest, 1, "KeyLockTest.CountsMerge"},
     {"run_aborts_every_watch", "a cross-shard transaction with a WATCH never commits",
+     Finder::kCluster, 20, "aborted, but no watched key changed", kBank},
+    {"absent_key_aborts", "a transaction that watches an absent key never commits",
      Finder::kCluster, 20, "aborted, but no watched key changed", kBank},
     {"watch_ignores_notes", "any deletion in the slot aborts the WATCH of an absent key",
      Finder::kKvTest, 1, "AbsentWatchTest.ANeighborsDeletionAbortsNothing"},
@@ -485,8 +501,15 @@ inline constexpr Mutant kMutants[] = {
 
     // Availability.
     {"silent_leader_is_kept", "a proxy waits for a silent leader while another one serves",
-     Finder::kCluster, 20, " got (UNKNOWN|TIMEOUT)",
-     "faults=power-off,freeze gap=1500ms deadline=3s batch-ops=512 shards=1 moves=0"},
+     Finder::kCluster, 60, " got (UNKNOWN|TIMEOUT)",
+     "faults=power-off,freeze gap=1500ms deadline=3s batch-ops=1 shards=1 moves=0"},
+    {"level_is_heard_once", "a proxy refuses new commands after the upgrade has ended",
+     Finder::kCluster, 20, " got ERR .* is not available yet",
+     "upgrades=1 old-level=5 deliveries=1 flushes=0 quiet=0 moves=0 bank=0 faults=transfer"},
+    {"lock_counts_as_skew", "a transaction that meets a lock blames clocks that agree",
+     Finder::kCluster, 5, "got -ERR nothing was executed: the clocks",
+     "bank=1 shards=2 moves=0 flushes=0 queues=0 drawn=0 lulls=0 upgrades=0 quiet=0 proxies=2 "
+     "think=20ms time=15s faults=clock only=none"},
     {"leader_only_from_meta", "a proxy learns of a new leader only from the catalog",
      Finder::kCluster, 10, "while the fault lasts", "gray=1 course=no-meta"},
     {"portion_is_unbounded", "a handover stops all slots of a move at once", Finder::kCluster, 10,

@@ -86,7 +86,8 @@ class Trial {
     }
   }
 
-  // An absent key may also abort it when any client deletes a key of the slot (docs/guarantees.md).
+  // "A watched key that does not exist can also abort the transaction when another key of its slot
+  // is deleted" (docs/guarantees.md). Each log shares its slot with keys that come and go.
   bool IsAbortExplained(const Call& call) const {
     if (!call.watch) return false;
     const Watch watch = *call.watch;

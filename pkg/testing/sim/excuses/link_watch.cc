@@ -1,0 +1,46 @@
+#include "pkg/testing/sim/excuses/link_watch.h"
+
+#include <algorithm>
+#include <chrono>
+
+#include "pkg/shard/feature_versions.h"
+#include "pkg/wire/batch.h"
+
+namespace kdb::sim {
+namespace {
+
+// A batch that follows an answer within this time was waiting for it.
+constexpr std::chrono::milliseconds kAtOnce{1};
+// A proxy leaves a leader that is silent for longer. That is an outage, not a backlog.
+constexpr std::chrono::seconds kSlowestAnswer{1};
+// Refused ops rest for up to 20 ms before they join the backlog again.
+constexpr std::chrono::milliseconds kBacklogPause{50};
+
+}  // namespace
+
+void LinkWatch::NoteSent(uint64_t gid, Direction direction, std::string_view batch) {
+  const Troubles::Time now = world_.loop.Now();
+  Group& group = groups_[gid];
+  Batch& last = group.last[direction];
+  if (last.full && now - group.answered_at <= kAtOnce) {
+    world_.troubles.spare.NoteBacklog(std::max(last.sent_at, now - kSlowestAnswer),
+                                      now + kBacklogPause);
+  }
+  const size_t ops = wire::DecodeBatch(batch).value().ops.size();
+  last = {.sent_at = now, .full = ops >= world_.scenario.router.max_batch_ops};
+}
+
+// A new proxy may first ask a follower that has not applied the upgrade yet.
+void LinkWatch::NoteLevel(uint64_t gid, uint32_t level) {
+  uint32_t& known = groups_[gid].level;
+  known = std::max(known, level);
+  if (known < shard::kRelease08.groups) world_.troubles.upgraded_since.reset();
+}
+
+bool LinkWatch::IsBehind(uint64_t gid, uint32_t level) const {
+  const auto group = groups_.find(gid);
+  return group != groups_.end() && group->second.answered_at != Troubles::Time(0) &&
+         group->second.level < level;
+}
+
+}  // namespace kdb::sim
