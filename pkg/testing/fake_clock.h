@@ -44,10 +44,12 @@ class FakeClock final : public Clock {
   void SetGlitch(int64_t ms) { glitch_ms_ = ms; }
   // Of the loop's time: at most, whenever it jumped or was asked for this. Glitches do not count.
   int64_t MostAheadMs() {
-    const auto passed = std::chrono::duration_cast<std::chrono::milliseconds>(loop_.Now());
-    const int64_t wall_ms = WallMillis() - glitch_ms_;
-    most_ahead_ms_ = std::max(most_ahead_ms_, wall_ms - true_start_ms_ - passed.count());
+    most_ahead_ms_ = std::max(most_ahead_ms_, AheadMs());
     return most_ahead_ms_;
+  }
+  // Of the loop's time, now. Glitches do not count.
+  int64_t AheadMs() const {
+    return WallMillis() - glitch_ms_ - true_start_ms_ - loop_.Now() / std::chrono::milliseconds(1);
   }
   // For SimExecutor::SetTimerRate: timers follow the node's clock.
   double timer_rate() const { return 1 / rate_; }

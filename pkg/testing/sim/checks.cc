@@ -16,10 +16,6 @@ namespace {
 using testing::Operation;
 using testing::OpKind;
 
-// How long after its TTL a value may be seen. Log time is put right when it is behind by a second,
-// by clocks of which a leader heard up to 560 ms ago (Faults::SetWeather).
-constexpr std::chrono::milliseconds kExpiryBound{2500};
-
 const std::string& KeyOf(const Call& call) { return call.args[1]; }
 bool IsOf(const Call& call, char kind) { return KeyOf(call)[0] == kind; }
 // Whether it writes a value with a TTL that may run out: "set", key, value, "px", TTL.
@@ -27,8 +23,22 @@ bool Expires(const Call& call) {
   return call.args[0] == "set" && call.args.size() > 3 && call.args[4] != kOutlivesAll;
 }
 
+TtlWrite TtlWriteOf(const Call& call, const World& world) {
+  return {.slots = {shard::SlotOf(KeyOf(call))},
+          .sent = Timeline::Time(call.call),
+          .answered = call.outcome == Outcome::kDone ? Timeline::Time(call.ret) : world.loop.Now(),
+          .ttl = std::chrono::milliseconds(std::stoll(call.args[4]))};
+}
+
+// The reads of restored backups are in the history too, and a restore trusts wall clocks.
+int64_t MayVanishAt(const Call& call, const World& world) {
+  if (world.scenario.backups) return call.call;
+  const TtlWrite write = TtlWriteOf(call, world);
+  return world.expiry.Earliest(write, write.sent + write.ttl).count();
+}
+
 // One operation of the checker's model for each key of a call.
-void AddOperations(const Call& call, std::vector<Operation>& history) {
+void AddOperations(const Call& call, const World& world, std::vector<Operation>& history) {
   auto add = [&](OpKind kind, const std::string& key, std::string argument, size_t result) {
     Operation op{.key = key,
                  .kind = kind,
@@ -43,11 +53,10 @@ void AddOperations(const Call& call, std::vector<Operation>& history) {
   if (name == "get") add(OpKind::kGet, KeyOf(call), "", 0);
   if (name == "set") add(OpKind::kSet, KeyOf(call), call.args[2], 0);
   if (Expires(call)) {
-    // Time is not part of the checker's model, and log time may be put right just then.
     history.push_back({.key = KeyOf(call),
                        .kind = OpKind::kExpire,
                        .argument = call.args[2],
-                       .call = call.call,
+                       .call = MayVanishAt(call, world),
                        .client = call.client});
   }
   if (name == "del") add(OpKind::kDel, KeyOf(call), "", 0);
@@ -80,7 +89,9 @@ void CheckHistory(const std::vector<Call>& calls, World& world) {
     if (call.args[0] == "flushall" && call.outcome != Outcome::kNothing)
       AddFlush(call, keys, history);
     // Accounts are judged by their sums: whether a transaction took effect is a choice too many.
-    if (call.outcome != Outcome::kNothing && !IsOf(call, 'x')) AddOperations(call, history);
+    if (call.outcome != Outcome::kNothing && !IsOf(call, 'x')) {
+      AddOperations(call, world, history);
+    }
   }
   testing::CheckReport report = testing::CheckLinearizable(history);
   for (const std::string& problem : report.problems) world.Problem(problem);
@@ -157,19 +168,31 @@ void CheckAccountSums(const std::vector<Call>& calls, World& world) {
 }
 
 void CheckExpiry(const std::vector<Call>& calls, World& world) {
-  if (world.scenario.Has(Fault::kClock)) return;
-  std::map<std::string_view, int64_t> gone;  // from when on, by value: each is written once
+  std::map<std::string_view, TtlWrite> writes;  // by value: each is written once
   for (const Call& call : calls) {
     if (!Expires(call) || call.outcome != Outcome::kDone) continue;
-    const std::chrono::milliseconds ttl(std::stoll(call.args[4]));
-    gone[call.args[2]] = call.ret + std::chrono::nanoseconds(ttl + kExpiryBound).count();
+    writes[call.args[2]] = TtlWriteOf(call, world);
   }
   for (const Call& call : calls) {
     if (call.args[0] != "get" || call.outcome != Outcome::kDone) continue;
-    auto value = gone.find(call.results[0].value_or(""));
-    if (value == gone.end() || call.call <= value->second) continue;
+    const auto write = writes.find(call.results[0].value_or(""));
+    if (write == writes.end()) continue;
+    const int64_t gone = world.expiry.Latest(write->second, Timeline::Time(call.ret)).count();
+    if (call.call <= gone) continue;
     world.Problem(fmt::format("expired value: {} was seen at {} by a GET that began {} ms too late",
-                              value->first, KeyOf(call), (call.call - value->second) / 1'000'000));
+                              write->first, KeyOf(call), (call.call - gone) / 1'000'000));
+  }
+}
+
+void CheckTtlLives(const std::vector<Call>& calls, World& world) {
+  std::vector<FlushSpan> flushes;
+  for (const Call& call : calls) {
+    if (call.args[0] != "flushall" || call.outcome == Outcome::kNothing) continue;
+    flushes.push_back({Timeline::Time(call.call), Timeline::Time(call.ret)});
+  }
+  for (const TtlLife& life : world.ttl_lives) {
+    std::string violation = JudgeLife(life, world.expiry, flushes);
+    if (!violation.empty()) world.Problem(std::move(violation));
   }
 }
 
@@ -180,6 +203,7 @@ void CheckCalls(const std::vector<Call>& calls, World& world) {
   CheckPairs(calls, world);
   CheckAccountSums(calls, world);
   CheckExpiry(calls, world);
+  CheckTtlLives(calls, world);
 }
 
 void CheckAccounts(const std::vector<Call>& calls, World& world) {

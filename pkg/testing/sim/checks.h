@@ -6,8 +6,9 @@
 namespace kdb::sim {
 
 // Violations become problems of `world`:
-//   - per key, the history is linearizable, where values with a TTL may be gone at any time, once;
-//   - with sound clocks nobody sees a value for long after its TTL;
+//   - per key, the history is linearizable, where a value may vanish once its TTL is over;
+//   - nobody sees a value for long after its TTL;
+//   - the values in World::ttl_lives pass their judge (expiry/judge.h);
 //   - the two keys of a pair are written and read together;
 //   - the two keys of an account always have the sum 0.
 void CheckCalls(const std::vector<Call>& calls, World& world);

@@ -51,9 +51,22 @@ TEST(ExpiryCheckTest, AValueIsGoneSoonAfterItsTtl) {
   const Call late = Done({"get", "t0"}, 2700, "[c.1]");
   EXPECT_THAT(ProblemsOf({set, soon}), IsEmpty());
   EXPECT_THAT(ProblemsOf({set, late}), ElementsAre(HasSubstr("expired value: [c.1]")));
-  EXPECT_THAT(ProblemsOf({set, late}, {Fault::kClock}), IsEmpty());
+  EXPECT_THAT(ProblemsOf({set, late}, {Fault::kClock}), ElementsAre(HasSubstr("expired value")));
   const Call outlives = Done({"set", "t0", "[c.1]", "px", std::string(kOutlivesAll)}, 0, "OK");
   EXPECT_THAT(ProblemsOf({outlives, late}), IsEmpty());
+}
+
+TEST(ExpiryCheckTest, AValueStaysUntilItsTtlIsOver) {
+  const auto problems_of_a_miss_at = [](int64_t at_ms) {
+    World world(With({}), false);
+    world.expiry.promised_since = milliseconds(0);
+    CheckCalls({Done({"set", "t0", "[c.1]", "px", "100"}, 0, "OK"),
+                Done({"get", "t0"}, at_ms, std::nullopt)},
+               world);
+    return world.problems;
+  };
+  EXPECT_THAT(problems_of_a_miss_at(100), IsEmpty());
+  EXPECT_THAT(problems_of_a_miss_at(90), ElementsAre(HasSubstr("not linearizable")));
 }
 
 TEST(AccountCheckTest, TheSumIsAlwaysZero) {

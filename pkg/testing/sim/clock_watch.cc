@@ -61,11 +61,10 @@ void ClockWatch::Look() {
   for (const auto& group : cluster_.groups()) {
     if (group->gid() != 0) seen.latest_ms = std::max(seen.latest_ms, Latest(*group));
   }
-  // Moves and rounds take log time from one group to another. From kClockLevel on, they do not pass
-  // on a leap of one group's clocks.
+  // Below feature version 15, moves and rounds take log time from one group to another.
   const Scenario& scenario = world_.scenario;
-  const bool converts = scenario.clocks_return && !scenario.upgrades;
-  const bool shares_time = (scenario.moves || scenario.rounds) && !converts;
+  const bool shares_time =
+      (scenario.moves || scenario.rounds) && (scenario.upgrades || scenario.rollbacks);
   for (const auto& group : cluster_.groups()) {
     if (group->gid() == 0 || world_.IsRetired(group->gid())) continue;
     Look(*group, shares_time ? seen.latest_ms : Latest(*group));

@@ -23,7 +23,8 @@ class KeyspaceJudge {
       : world_(world),
         other_keys_(Client::Keys(world.scenario).size() + Queues::MostKeys(world.scenario) +
                     TableClients::MostKeys(world.scenario) + Copies::MostKeys(world.scenario) +
-                    Bank::MostKeys(world.scenario) + Pipelines::MostKeys(world.scenario)) {
+                    Bank::MostKeys(world.scenario) + Pipelines::MostKeys(world.scenario) +
+                    world.ttl_keys) {
     for (const Call& call : calls) {
       if (call.outcome == Outcome::kNothing) continue;
       if (call.args[0] == "flushall") flushes_.push_back(&call);

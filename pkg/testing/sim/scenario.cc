@@ -1,6 +1,7 @@
 #include "pkg/testing/sim/scenario.h"
 
 #include "pkg/base/random.h"
+#include "pkg/testing/sim/expiry/clock_run.h"
 
 namespace kdb::sim {
 namespace {
@@ -89,6 +90,17 @@ void DrawOrder(Random& random, Scenario& s) {
   s.router.strict_order = s.order && s.router.deadline >= seconds(3) && random.OneIn(2);
 }
 
+// It has a stream of its own, so that the other draws do not depend on it.
+Scenario DrawTtls(Scenario s) {
+  Random random(s.seed + 9);
+  s.ttls = s.seed > 2000;  // the mutants depend on the runs of the first seeds
+  if (!s.ttls || !random.OneIn(6)) return s;
+  s.clock_case =
+      OneOf(random, {ClockCase::kSlowMember, ClockCase::kGroupAhead, ClockCase::kGroupAhead,
+                     ClockCase::kSteps, ClockCase::kSteps, ClockCase::kOutage});
+  return FitToClockCase(std::move(s));
+}
+
 }  // namespace
 
 server::KvReplicaOptions ReplicaDefaults() {
@@ -147,13 +159,15 @@ Scenario Scenario::FromSeed(uint64_t seed) {
   s.mover.precious_bytes = OneOf<size_t>(random, {0, 8 << 20});
   if (seed > 1500 && seed % 2 == 0) s.replica.hash_check.range_bytes = 1 + seed % 5 * 5000;
   s.deliveries = random.OneIn(3) && seed > 2000 && !s.quiet;
-  return s;
+  return DrawTtls(std::move(s));
 }
 
 Scenario Scenario::WithRescue() const {
   Random random(~seed);
   Scenario s = *this;
   s.rescue = s.rounds = true;
+  s.clock_case = ClockCase::kNone;
+  s.metas = Scenario().metas;
   s.quiet = s.upgrades = s.flushes = s.queues = s.drawn = s.lulls = s.copies = s.bank = false;
   s.rollbacks = s.deliveries = s.order = s.router.strict_order = false;
   std::erase(s.faults, Fault::kClock);

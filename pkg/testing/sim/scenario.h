@@ -18,6 +18,7 @@
 #include "pkg/server/kv_replica.h"
 #include "pkg/server/moves/move_source.h"
 #include "pkg/shard/feature_versions.h"
+#include "pkg/testing/sim/expiry/clock_case.h"
 #include "pkg/testing/sim/gray/options.h"
 #include "pkg/testing/sim/sim_disk.h"
 #include "pkg/testing/sim_network.h"
@@ -80,7 +81,8 @@ struct Scenario {
   // What the text does not name has its default. INVALID_ARGUMENT names the word that is wrong.
   static absl::StatusOr<Scenario> Parse(std::string_view text) { return Scenario().With(text); }
   // As Parse, but what the text does not name stays as it is here. A text that turns `rescue` on
-  // starts from WithRescue, and one that turns `gray` on from WithGrayCase.
+  // starts from WithRescue, and one that turns `gray` on from WithGrayCase. One that changes
+  // `clock_case` starts from FitToClockCase.
   absl::StatusOr<Scenario> With(std::string_view text) const;
   // Turns `rescue` on, and draws the settings that it depends on again.
   Scenario WithRescue() const;
@@ -157,6 +159,10 @@ struct Scenario {
   // Each clock fault takes a group's log time far ahead, and then puts its clocks right. No seed
   // draws this.
   bool clocks_return = false;
+
+  bool ttls = false;  // one more client follows values with a TTL (expiry/ttl_client.h)
+  // Unless it is kNone, clocks are wrong for long, and that client is the only one.
+  ClockCase clock_case = ClockCase::kNone;
 
   bool rounds = false;  // proxies run commands across groups; else they refuse them, as 0.5 did
   bool bank = false;    // more clients send such commands (loans/bank.h)

@@ -78,6 +78,20 @@ TEST(ScenarioTest, GraySeedsTakeEveryCourseAndAilment) {
   EXPECT_EQ(ailments.size(), std::size(kAilmentNames));
 }
 
+TEST(ScenarioTest, FreshSeedsTakeEveryClockCase) {
+  std::set<ClockCase> cases;
+  for (uint64_t seed = 2001; seed < 2200; ++seed) {
+    const Scenario drawn = Scenario::FromSeed(seed);
+    cases.insert(drawn.clock_case);
+    EXPECT_TRUE(drawn.ttls);
+    EXPECT_EQ(Scenario::Parse(drawn.ToText()).value().ToText(), drawn.ToText());
+    EXPECT_EQ(drawn.With("clock-case=group-ahead").value().shards, 2);
+    EXPECT_EQ(drawn.With("rescue=1").value().clock_case, ClockCase::kNone);
+    EXPECT_EQ(drawn.With("gray=1").value().clock_case, ClockCase::kNone);
+  }
+  EXPECT_EQ(cases.size(), std::size(kClockCaseNames));
+}
+
 TEST(ScenarioTest, ACourseNeedsACertainCluster) {
   EXPECT_TRUE(ErrorOf("gray=1 faults=members").starts_with("scenario: gray needs"));
   EXPECT_EQ(ErrorOf("gray=1 course=two servers=1"),

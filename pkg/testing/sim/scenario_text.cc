@@ -8,6 +8,7 @@
 
 #include "absl/time/time.h"
 #include "pkg/base/status.h"
+#include "pkg/testing/sim/expiry/clock_run.h"
 #include "pkg/testing/sim/gray/cases.h"
 #include "pkg/testing/sim/scenario.h"
 
@@ -110,6 +111,8 @@ void VisitSettings(Scenario& s, Visit visit) {
   visit("leases", s.leases);
   visit("cold", s.cold);
   visit("clocks-return", s.clocks_return);
+  visit("ttls", s.ttls);
+  visit("clock-case", s.clock_case);
   visit("rollbacks", s.rollbacks);
   visit("previous-level", s.previous_level);
   visit("finalize-after", s.finalize_after);
@@ -131,6 +134,8 @@ std::string Print(const std::optional<std::chrono::duration<Rep, Period>>& value
 std::string Print(EngineKind engine) { return std::string(kEngineNames[static_cast<int>(engine)]); }
 
 std::string Print(LossAt loss) { return std::string(kLossNames[static_cast<int>(loss)]); }
+
+std::string Print(ClockCase kind) { return std::string(kClockCaseNames[static_cast<int>(kind)]); }
 
 std::string Print(Course course) { return std::string(kCourseNames[static_cast<int>(course)]); }
 
@@ -187,6 +192,8 @@ bool Read(std::string_view text, EngineKind& engine) {
 }
 
 bool Read(std::string_view text, LossAt& loss) { return ReadName(text, kLossNames, loss); }
+
+bool Read(std::string_view text, ClockCase& kind) { return ReadName(text, kClockCaseNames, kind); }
 
 bool Read(std::string_view text, Course& course) { return ReadName(text, kCourseNames, course); }
 
@@ -319,6 +326,9 @@ absl::StatusOr<Scenario> Scenario::With(std::string_view text) const {
     std::optional<Course> course;
     if (names.contains("course")) course = scenario.lasting.course;
     return WithGrayCase(scenario, course).With(text);
+  }
+  if (scenario.clock_case != clock_case && scenario.clock_case != ClockCase::kNone) {
+    return FitToClockCase(scenario).With(text);
   }
   if (scenario.gray) KDB_RETURN_IF_ERROR(CheckGray(scenario));
   KDB_RETURN_IF_ERROR(Check(scenario));

@@ -166,6 +166,7 @@ void SimServer::Stop(End how) {
   running_ = false;
   powered_ = how != End::kPowerOff;
   led_ = false;
+  if (!powered_) ++power_losses_;
   // A dead process answers nothing: what its destructor says is not heard.
   for (const auto& connection : std::exchange(connections_, {})) {
     connection->CloseAtServer(powered_);

@@ -20,6 +20,9 @@
 #include "pkg/testing/sim/drawn/lull.h"
 #include "pkg/testing/sim/drawn/table_client.h"
 #include "pkg/testing/sim/excuses/trouble_watch.h"
+#include "pkg/testing/sim/expiry/bounds_watch.h"
+#include "pkg/testing/sim/expiry/clock_run.h"
+#include "pkg/testing/sim/expiry/ttl_client.h"
 #include "pkg/testing/sim/faults.h"
 #include "pkg/testing/sim/gray/overloads.h"
 #include "pkg/testing/sim/gray/sick_members.h"
@@ -97,6 +100,8 @@ class Simulation {
   Faults faults_;
   ClockWatch clocks_;
   TroubleWatch troubles_{world_, cluster_};
+  BoundsWatch expiry_{world_, cluster_};
+  TtlClient ttl_client_{world_, cluster_};
   Scaler scaler_;
   Messages messages_;
   Queues queues_;
@@ -172,6 +177,8 @@ Report Simulation::Run() {
 void Simulation::RunFaults() {
   for (const auto& client : clients_) client->Start();
   faults_.Start();
+  expiry_.Look();
+  ttl_client_.Start();
   Watch();
   queues_.Start();
   copies_.Start();
@@ -203,6 +210,8 @@ void Simulation::Watch() {
   world_.loop.After(ClockWatch::kLookEvery, [this] {
     clocks_.Look();
     troubles_.Look();
+    expiry_.Look();
+    ttl_client_.Step(/*one_in=*/3);
     Watch();
   });
 }
@@ -230,6 +239,7 @@ void Simulation::Lull() {
 
 void Simulation::PauseClients() {
   for (const auto& client : clients_) client->Stop();
+  ttl_client_.Stop();
   table_clients_.Stop();
   copies_.Stop();
   deliveries_.Stop();
@@ -238,6 +248,7 @@ void Simulation::PauseClients() {
 
 void Simulation::ResumeClients() {
   for (const auto& client : clients_) client->Start();
+  ttl_client_.Start();
   table_clients_.Start();
   copies_.Start();
   deliveries_.Start();
@@ -475,6 +486,7 @@ Report Simulation::MakeReport() const {
 Report Run(const Scenario& scenario, bool print_trace) {
   if (scenario.returns) return RunWithReturns(scenario, print_trace);
   if (scenario.rescue) return RunWithRescue(scenario, print_trace);
+  if (scenario.clock_case != ClockCase::kNone) return RunClockCase(scenario, print_trace);
   return Simulation(scenario, print_trace).Run();
 }
 

@@ -13,6 +13,7 @@
 #include "pkg/balance/balancer.h"
 #include "pkg/testing/sim/element_ledger.h"
 #include "pkg/testing/sim/excuses/troubles.h"
+#include "pkg/testing/sim/expiry/judge.h"
 #include "pkg/testing/sim/group_watch.h"
 #include "pkg/testing/sim/replay/sent_log.h"
 #include "pkg/testing/sim/scenario.h"
@@ -96,9 +97,12 @@ struct World {
   ElementLedger elements;
   // By shard group. Only runs with queues and short sessions keep them.
   std::map<uint64_t, SentLog> sent_logs;
-  uint64_t put_backs = 0;  // of elements whose consumers had left
-  Volume catalogs;         // each version once
-  Volume reports;          // from groups to meta
+  ExpiryBounds expiry;
+  std::vector<TtlLife> ttl_lives;  // CheckCalls judges them
+  size_t ttl_keys = 0;             // that TtlClient has used
+  uint64_t put_backs = 0;          // of elements whose consumers had left
+  Volume catalogs;                 // each version once
+  Volume reports;                  // from groups to meta
   // What faults set going and was carried out.
   uint64_t changes = 0;    // of members
   uint64_t transfers = 0;  // of leadership

@@ -75,6 +75,9 @@ GrayCase GrayCaseOf(uint64_t seed, std::optional<Course> course) {
 void Lighten(Scenario& s) {
   s.quiet = s.upgrades = s.moves = s.flushes = s.queues = s.drawn = s.lulls = s.copies = false;
   s.bank = s.order = s.rollbacks = s.deliveries = s.router.strict_order = false;
+  s.ttls = false;
+  s.clock_case = ClockCase::kNone;
+  s.metas = Scenario().metas;
   s.spare_servers = 0;
   s.clients_per_proxy = 2;
   s.think = std::chrono::milliseconds(150);

@@ -129,18 +129,36 @@ void Porter::UseTwins() {
   const Words& twins = stock_.twins;
   if (random_.OneIn(3)) {
     const std::string value = std::to_string(Now());
-    const std::string ttl = std::to_string(1 + random_.Uniform(kLongestTwinTtlMs));
+    const std::chrono::milliseconds lasts(1 + random_.Uniform(kLongestTwinTtlMs));
+    const TtlWrite fresh{.slots = {}, .sent = world_.loop.Now(), .ttl = lasts};
+    TtlWrite& write = stock_.twin_writes.try_emplace(value, fresh).first->second;
+    write.ttl = std::min(write.ttl, lasts);
+    const std::string ttl = std::to_string(lasts.count());
     return Transaction({{"set", twins[0], value, "px", ttl}, {"set", twins[1], value, "px", ttl}},
                        {}, LeaveToCount);
   }
-  Transaction({{"get", twins[0]}, {"get", twins[1]}}, {}, [this](const resp::Reply& reply) {
-    if (IsError(reply) || reply.elements.at(0).text == reply.elements.at(1).text) return;
-    // A jump of one group's clocks expires only its own key. The other must not expire early.
-    const bool one_expired = reply.elements[0].text.empty() || reply.elements[1].text.empty();
-    if (one_expired && world_.log_times_parted) return;
-    world_.Problem(fmt::format("two keys that expire together differ: '{}' and '{}'",
-                               reply.elements[0].text, reply.elements[1].text));
-  });
+  Transaction({{"get", twins[0]}, {"get", twins[1]}}, {},
+              [this, began = world_.loop.Now()](const resp::Reply& reply) {
+                if (!IsError(reply)) JudgeTwins(began, reply.elements);
+              });
+}
+
+void Porter::JudgeTwins(Troubles::Time began, const std::vector<resp::Reply>& values) {
+  if (values.at(0).text == values.at(1).text) return;
+  const size_t gone = values[0].text.empty() ? 0 : 1;
+  const auto written = stock_.twin_writes.find(values[1 - gone].text);
+  if (!values[gone].text.empty() || !world_.log_times_parted ||
+      written == stock_.twin_writes.end()) {
+    return world_.Problem(fmt::format("two keys that expire together differ: '{}' and '{}'",
+                                      values[0].text, values[1].text));
+  }
+  // Groups whose log times have parted expire their keys apart, each by its own clocks.
+  TtlWrite write = written->second;
+  write.slots = {shard::SlotOf(stock_.twins[gone])};
+  write.answered = world_.loop.Now();
+  world_.ttl_lives.push_back({.name = stock_.twins[gone],
+                              .write = std::move(write),
+                              .sightings = {Sighting{began, world_.loop.Now()}}});
 }
 
 // SlotWatch judges the counts.

@@ -4,6 +4,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -38,6 +39,7 @@ struct Stock {
   Words neighbors;     // they come and go in the slots of the twins, and so change their counts
   std::string marker;  // exists once the shelves are filled
   bool filled = false;
+  std::map<std::string, TtlWrite, std::less<>> twin_writes;  // by value; the shortest TTL of each
 };
 
 // Not thread-safe.
@@ -57,6 +59,7 @@ class Porter final : public BankClient {
   void UseSets();
   void UseSortedSets();
   void UseTwins();
+  void JudgeTwins(Troubles::Time began, const std::vector<resp::Reply>& values);
   void UseNeighbors();
   // Returns the shelf's keys in a random order.
   Words Shuffled(Stock::Type type);
