@@ -99,12 +99,12 @@ class FenceTest : public ::testing::Test, private raftnode::Transport {
 
   KvReplica& replica(raft::NodeId id) { return *machines_.at(id).replica; }
   // Proposes one entry, which opens a session.
-  bool Commits(raft::NodeId id) {
+  bool Commits(raft::NodeId id, std::chrono::milliseconds wait = 100ms) {
     session_ = seq_ = 0;
     replica(id).OpenSession([this](const absl::StatusOr<kv::OpenedSession>& opened) {
       if (opened.ok()) session_ = opened->session;
     });
-    loop_.RunFor(100ms);
+    loop_.RunFor(wait);
     return session_ != 0;
   }
   // Sends a command to member 1, in the newest session.
@@ -214,7 +214,8 @@ TEST_F(FenceTest, ASurvivorThatWasKilledAppliesWhatItsLogKnowsToBeCommitted) {
   Found(3);
   loop_.RunFor(10s);
   const int64_t written_ms = clock_.WallMillis();
-  for (int i = 0; i < 2; ++i) ASSERT_TRUE(Commits(1));
+  // The second write counts as part of a stream, so the log's mark is not due before the kill.
+  for (int i = 0; i < 2; ++i) ASSERT_TRUE(Commits(1, 50ms));
   const uint64_t last_index = Inspect(2).last_index();
   for (raft::NodeId id : {1, 2, 3}) Kill(id);
   loop_.RunFor(10ms);  // a heartbeat on its way would tell it more
