@@ -315,6 +315,7 @@ absl::Status RescuePass::AwaitProxies() {
 absl::Status RescuePass::Fill(const backuppb::Mark& live, const Supply& supply) {
   FillPlan plan;
   plan.move = move_;
+  for (const catalog::SlotRange& range : catalog_.slots()) plan.serving.insert(range.gid());
   const uint64_t floor = kRevPerAbandonedGroup * static_cast<uint64_t>(catalog_.abandoned_size());
   plan.least_rev = KDB_MUTANT(rescue_keeps_rev) ? 0 : std::max(highest_rev_, floor) + kRevLift;
   plan.on_owned = [this](uint64_t gid, std::span<const shard::Slot> slots) -> absl::Status {

@@ -28,12 +28,9 @@ std::string RunStamped(FakeCluster& cluster, uint64_t gid, const wire::CommandAr
   return std::string(wire::DecodeBatchReply(reply).value().results.at(0).reply);
 }
 
-// A new cluster of one group, whose clocks were an hour ahead.
-struct TargetThatIsAhead final : ImportTarget {
-  explicit TargetThatIsAhead(SteppedClock& clock)
-      : cluster(clock, 1, /*serving=*/false), calendar(clock.WallMillis(), 3'600'000) {
-    cluster.group(1).lag_ms = clock.WallMillis() - calendar.LogOf(clock.WallMillis());
-  }
+// A new cluster of one group, whose leader has a calendar.
+struct TargetWithCalendar : ImportTarget {
+  explicit TargetWithCalendar(SteppedClock& clock) : cluster(clock, 1, /*serving=*/false) {}
   absl::Status Send(uint64_t gid, const wire::Import& import) override {
     const std::string argument = wire::EncodeImport(import);
     const std::string_view name = import.kind == wire::ImportKind::kOwn ? "kdb.own" : "kdb.import";
@@ -46,8 +43,16 @@ struct TargetThatIsAhead final : ImportTarget {
   int64_t LastAnswerMs() override { return last_answer_ms; }
 
   FakeCluster cluster;
-  const exec::LogCalendar calendar;
+  exec::LogCalendar calendar;
   int64_t last_answer_ms = 0;
+};
+
+// Its clocks were an hour ahead.
+struct TargetThatIsAhead final : TargetWithCalendar {
+  explicit TargetThatIsAhead(SteppedClock& clock) : TargetWithCalendar(clock) {
+    calendar = exec::LogCalendar(clock.WallMillis(), 3'600'000);
+    cluster.group(1).lag_ms = clock.WallMillis() - calendar.LogOf(clock.WallMillis());
+  }
 };
 
 // The parameter is the apply level of the old cluster.
@@ -202,6 +207,30 @@ TEST_F(JumpInHoldTest, AHoldHasOneStartInTargetsWhoseClocksAreBehind) {
   EXPECT_EQ(target.Run("EXISTS {b}held"), ":1\r\n");
   EXPECT_EQ(target.group(1).state->stats().hold.start_ms,
             target.group(2).state->stats().hold.start_ms);
+}
+
+// A group that serves adopts no hold, so no start fixes the conversion.
+TEST_F(JumpInHoldTest, AHoldThatTheTargetLacksDoesNotLiftItsLogTime) {
+  SteppedClock behind;
+  clock_.Advance(std::chrono::hours(5));
+  RunStamped(cluster_, 2, {"kdb.sethold", "for", "7200"});
+  cluster_.Run("SET {b}lock v EX 100");
+  cluster_.Run("SET {a}lock v EX 100");
+  ASSERT_EQ(Create().status(), absl::OkStatus());
+  TargetWithCalendar target(behind);
+  const auto lead_ms = [&] {
+    return target.cluster.group(1).state->stats().log_time_ms - behind.WallMillis();
+  };
+  FillPlan plan;
+  plan.owners.fill(1);
+  plan.on_owned = [&](uint64_t, std::span<const shard::Slot>) {
+    if (lead_ms() > 1000) target.calendar = exec::LogCalendar(behind.WallMillis(), lead_ms());
+    return absl::OkStatus();
+  };
+  ASSERT_EQ(Fill(repository_, Find().value(), replay_, target, plan), absl::OkStatus());
+  EXPECT_LE(lead_ms(), 2);
+  EXPECT_EQ(target.cluster.Run("TTL {a}lock"), ":100\r\n");
+  EXPECT_EQ(target.cluster.Run("TTL {b}lock"), ":100\r\n");
 }
 
 TEST(CalendarAtTest, OnlyALeadThatTheMarkProvesCounts) {

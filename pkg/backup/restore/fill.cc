@@ -13,6 +13,7 @@
 #include "pkg/backup/restore/point_replay.h"
 #include "pkg/base/apply_levels.h"
 #include "pkg/base/damage.h"
+#include "pkg/base/mutant.h"
 #include "pkg/base/status.h"
 #include "pkg/exec/keyspace/database.h"
 #include "pkg/exec/keyspace/expiry_hold.h"
@@ -83,11 +84,13 @@ class GroupSender {
 
   // A backup may be dated after the target's clocks. Each portion would then raise the target's log
   // time again, because each begin uses the target's newest calendar. The offset maps the backup's
-  // time to the target's present, so keys keep their TTLs. A backup with a hold gets no offset,
-  // because the hold must start at the same time in all targets.
+  // time to the target's present, so keys keep their TTLs. A target adopts a hold with its first
+  // portion. That one gets no offset, because the hold must start at the same time in all targets.
+  // Afterwards a target with a hold joins the starts, and only one without a hold uses the offset.
   absl::Status KeepOutOfFuture(uint64_t gid) {
-    if (!clock_ || clock_->held_since_ms != 0) return absl::OkStatus();
-    const exec::LogCalendar calendar = plan_.calendars[from_];
+    const bool serves = plan_.serving.contains(gid) && !KDB_MUTANT(held_copy_lifts_log_time);
+    if (!clock_ || (clock_->held_since_ms != 0 && !serves)) return absl::OkStatus();
+    const auto calendar = exec::LogCalendar::RightFrom(clock_->right_from_ms);
     const wire::Import question{
         .move = plan_.move,
         .level = kClockLevel,
@@ -106,6 +109,7 @@ class GroupSender {
     own.attempt = 0;
     own.rev = std::max(system_.rev, plan_.least_rev);
     KDB_RETURN_IF_ERROR(Insist(gid, [&] { return target_.Send(gid, own); }));
+    plan_.serving.insert(gid);
     for (const shard::Slot slot : portion) {
       plan_.done.set(slot);
       sent_keys_ += slots_.Keys(slot);
@@ -225,6 +229,9 @@ absl::Status FillFrom(const storage::Engine& state, uint64_t gid,
 
 absl::Status Fill(Repository& repository, const Point& point, const ReplayOptions& options,
                   ImportTarget& target, FillPlan& plan) {
+  for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
+    if (plan.done[slot]) plan.serving.insert(plan.owners[slot]);
+  }
   auto send = [&](const GroupPoint& group, const ReplayedGroup& state,
                   std::span<const shard::Slot> slots) {
     plan.calendars[group.mark.gid()] = CalendarAt(point.mark, group.mark.gid());

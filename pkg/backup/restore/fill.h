@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
 #include <span>
 
 #include "pkg/backup/restore/import_target.h"
@@ -22,6 +23,7 @@ inline constexpr uint64_t kRestoreMove = 1;
 struct FillPlan {
   shard::SlotGroups owners{};       // the new group of each slot
   std::bitset<shard::kSlots> done;  // the group owns it already
+  std::set<uint64_t> serving;       // the new groups that own slots; the fill adds to them
   // Above that of any earlier run on these groups. Each failed portion takes the next number.
   uint64_t attempt = 1;
   uint64_t move = kRestoreMove;

@@ -54,6 +54,8 @@ Report RunProgram(const char* command, uint64_t seed) {
 // Returns null if the finder is a simulation.
 const char* UnitTestProgram(Finder finder) {
   switch (finder) {
+    case Finder::kBackupTest:
+      return KDB_BACKUP_TEST;
     case Finder::kKvTest:
       return KDB_KV_TEST;
     case Finder::kServerTest:

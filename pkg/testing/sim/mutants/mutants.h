@@ -12,6 +12,7 @@ enum class Finder {
   kLog,      // pkg/testing/determinism
   // One unit test, which `found_by` names: for a rule that a cluster rarely needs, that only adds
   // speed, or that needs sockets.
+  kBackupTest,
   kKvTest,
   kServerTest,
   kMemberTest,
@@ -388,6 +389,8 @@ inline constexpr Mutant kMutants[] = {
      Finder::kCluster, 80, "half of transaction", kRescueOfLender},
     {"rescue_keeps_rev", "a rescued key gets a version that WATCH saw in the lost entries",
      Finder::kCluster, 40, "WATCH version", kCalmRescue},
+    {"held_copy_lifts_log_time", "each portion of a copy from the future lifts log time again",
+     Finder::kBackupTest, 1, "JumpInHoldTest.AHoldThatTheTargetLacksDoesNotLiftItsLogTime"},
     {"not_fenced", "a member of an abandoned group still votes and acknowledges", Finder::kCluster,
      10, "takes part in its group", kCalmRescue},
     {"purge_during_rescue", "a source deletes the last records of a slot that went to a lost group",
