@@ -12,6 +12,7 @@ struct Paths {
   std::string state() const { return dir + "/state"; }      // the engine of the state machine
   std::string catalog() const { return dir + "/catalog"; }  // as a kv server has cached it
   std::string lookups() const { return dir + "/lookups"; }  // pkg/kv/lookup_journal.h
+  std::string anchor() const { return dir + "/anchor"; }    // pkg/server/anchors/FORMAT.md
 
   // Snapshots (pkg/snapshot/FORMAT.md).
   std::string incoming() const { return dir + "/incoming"; }  // being fetched

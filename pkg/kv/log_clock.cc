@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <functional>
 #include <vector>
 
 #include "pkg/base/mutant.h"
@@ -21,8 +22,6 @@ constexpr int64_t kOffCalendarMs = 250;
 // The bases move on in steps of at least this, so that the slew of one step is not rounded to
 // nothing.
 constexpr int64_t kRebaseUs = 1000;
-// No wall clock is beyond the year 10000: a bound against overflow, not against lies.
-constexpr int64_t kMaxWallMs = 253'402'300'800'000;
 
 int64_t Us(Clock::Duration d) {
   return std::chrono::duration_cast<std::chrono::microseconds>(d).count();
@@ -30,14 +29,17 @@ int64_t Us(Clock::Duration d) {
 
 }  // namespace
 
-void LogClock::Start(int64_t applied_ms, size_t voters) {
+void LogClock::Start(int64_t applied_ms, size_t voters, const Succession& succession) {
   voters_ = voters;
   voter_ids_.clear();
   samples_.clear();
   base_us_ = applied_ms * 1000;
   base_mono_us_ = MonotonicUs();
   last_ms_ = applied_ms;
-  corrected_ = false;
+  last_entry_ = {succession.last_term, succession.last_index};
+  own_anchor_ = SampleOf(succession.anchor);
+  credited_ = false;
+  trusted_ = false;
   calendar_ = {};
 }
 
@@ -54,9 +56,17 @@ void LogClock::SetVoters(const std::vector<uint64_t>& voters) {
   voter_ids_ = {voters.begin(), voters.end()};
 }
 
-void LogClock::OnPeerClock(uint64_t peer, int64_t wall_ms) {
-  if (wall_ms <= 0 || wall_ms > kMaxWallMs) return;
-  samples_[peer] = {wall_ms * 1000 - MonotonicUs(), clock_.Monotonic()};
+void LogClock::OnPeerClock(uint64_t peer, int64_t wall_ms, const raft::LogTimeReading& anchor) {
+  if (wall_ms <= 0 || wall_ms > kMaxTimeMs) return;
+  samples_[peer] = {wall_ms * 1000 - MonotonicUs(), SampleOf(anchor), clock_.Monotonic()};
+}
+
+LogClock::AnchorSample LogClock::SampleOf(const raft::LogTimeReading& anchor) const {
+  if (anchor.ms <= 0 || anchor.ms > kMaxTimeMs || KDB_MUTANT(credit_ignores_anchors)) return {};
+  // An older anchor knows nothing of time that was lost since, and could jump over newer TTLs.
+  const bool covers_log =
+      std::pair(anchor.term, anchor.index) >= last_entry_ || KDB_MUTANT(old_anchor_is_proven);
+  return {.offset_us = anchor.ms * 1000 - MonotonicUs(), .proven = anchor.term != 0 && covers_log};
 }
 
 bool LogClock::Synced() const {
@@ -65,32 +75,51 @@ bool LogClock::Synced() const {
 }
 
 int64_t LogClock::Now() {
-  int64_t mono = MonotonicUs();
-  int64_t elapsed = mono - base_mono_us_;
-  // The first stamp, too: the group may have been idle for long.
-  if (elapsed >= kRebaseUs || !corrected_) {
-    base_us_ += elapsed + Correction(mono, elapsed);
-    corrected_ = Synced();
-    base_mono_us_ = mono;
-    elapsed = 0;
-    CheckCalendar();
-  }
-  last_ms_ = std::max(last_ms_, (base_us_ + elapsed) / 1000);
+  const int64_t mono_us = MonotonicUs();
+  if (mono_us - base_mono_us_ >= kRebaseUs || !credited_) Rebase(mono_us);
+  last_ms_ = std::max(last_ms_, (base_us_ + mono_us - base_mono_us_) / 1000);
   return last_ms_;
 }
 
-int64_t LogClock::Correction(int64_t mono_us, int64_t elapsed_us) const {
+void LogClock::Rebase(int64_t mono_us) {
+  const int64_t elapsed_us = mono_us - std::exchange(base_mono_us_, mono_us);
+  base_us_ += elapsed_us;
   int64_t low, high;
-  if (!MajorityOffsets(&low, &high)) return 0;
-  int64_t now = base_us_ + elapsed_us;
-  int64_t slew = elapsed_us / kSlewDivisor;
-  int64_t behind = mono_us + low - now;
-  // Log time stood still during the election. Slewing that away takes minutes, and meanwhile a move
-  // from another group would step it under commands that are on their way, and make them late.
-  if (behind > (corrected_ ? kStepUs : 0)) return behind;
-  if (behind > 0) return std::min(behind, slew);
-  int64_t ahead = now - (mono_us + high);
-  return ahead > 0 ? -std::min(ahead, slew) : 0;
+  if (!MajorityOffsets(&low, &high)) return;
+  if (!std::exchange(credited_, true)) Credit(high);
+  Correct(elapsed_us, low, high);
+  trusted_ = trusted_ || mono_us + high - base_us_ <= kStepUs;
+  CheckCalendar(high);
+}
+
+void LogClock::Credit(int64_t high_us) {
+  std::vector<int64_t> proven;
+  std::vector<int64_t> all;
+  ForEachSample([&](const Sample& sample) {
+    all.push_back(sample.anchor.offset_us.value_or(sample.offset_us));
+    if (sample.anchor.proven) proven.push_back(all.back());
+  });
+  std::sort(all.begin(), all.end(), std::greater<>());
+  trusted_ = !proven.empty();
+  // A sample may have aged out since the caller counted a majority.
+  const size_t votes = KDB_MUTANT(one_estimate_makes_credit) ? 1 : std::min(Majority(), all.size());
+  int64_t offset_us = trusted_ ? *std::max_element(proven.begin(), proven.end()) : all[votes - 1];
+  // A clock that was wrong only during the gap has measured the gap wrongly.
+  if (!KDB_MUTANT(credit_passes_clocks)) offset_us = std::min(offset_us, high_us);
+  base_us_ = std::max(base_us_, base_mono_us_ + offset_us);
+}
+
+void LogClock::Correct(int64_t elapsed_us, int64_t low_us, int64_t high_us) {
+  const int64_t slew_us = elapsed_us / kSlewDivisor;
+  const int64_t behind_us = base_mono_us_ + low_us - base_us_;
+  const int64_t ahead_us = base_us_ - (base_mono_us_ + high_us);
+  if (behind_us > (KDB_MUTANT(small_lag_is_stepped) ? 0 : kStepUs)) {
+    base_us_ += behind_us;
+  } else if (behind_us > 0) {
+    base_us_ += std::min(behind_us, slew_us);
+  } else if (ahead_us > 0) {
+    base_us_ -= std::min(ahead_us, slew_us);
+  }
 }
 
 exec::LogCalendar LogClock::Calendar() {
@@ -98,10 +127,8 @@ exec::LogCalendar LogClock::Calendar() {
   return calendar_;
 }
 
-void LogClock::CheckCalendar() {
-  int64_t low, high;
-  if (!MajorityOffsets(&low, &high)) return;
-  const int64_t wall_ms = (base_mono_us_ + high) / 1000;
+void LogClock::CheckCalendar(int64_t high_us) {
+  const int64_t wall_ms = (base_mono_us_ + high_us) / 1000;
   const int64_t ahead_ms = base_us_ / 1000 - wall_ms;
   const int64_t planned_ms = calendar_.LogOf(wall_ms) - wall_ms;
   if (planned_ms == 0) calendar_ = {};
@@ -125,22 +152,31 @@ int64_t LogClock::SkewMs() const {
 
 int64_t LogClock::MonotonicUs() const { return Us(clock_.Monotonic()); }
 
-std::vector<int64_t> LogClock::Offsets() const {
-  std::vector<int64_t> offsets;
-  // Our own wall clock counts as one of the members'.
-  int64_t wall_ms = std::clamp<int64_t>(clock_.WallMillis(), 0, kMaxWallMs);
-  offsets.push_back(wall_ms * 1000 - MonotonicUs());
+size_t LogClock::Majority() const {
+  return voters_ / 2 + (KDB_MUTANT(fast_clock_moves_log_time) ? 0 : 1);
+}
+
+void LogClock::ForEachSample(absl::FunctionRef<void(const Sample&)> visit) const {
+  const Clock::Duration now = clock_.Monotonic();
+  const int64_t wall_ms = std::clamp<int64_t>(clock_.WallMillis(), 0, kMaxTimeMs);
+  visit(Sample{wall_ms * 1000 - MonotonicUs(), own_anchor_, now});
   for (const auto& [peer, sample] : samples_) {
     if (!voter_ids_.empty() && !voter_ids_.contains(peer)) continue;  // a learner
-    if (clock_.Monotonic() - sample.taken <= kSampleLife) offsets.push_back(sample.offset_us);
+    if (now - sample.taken <= kSampleLife) visit(sample);
   }
+}
+
+std::vector<int64_t> LogClock::Offsets() const {
+  std::vector<int64_t> offsets;
+  offsets.reserve(samples_.size() + 1);
+  ForEachSample([&](const Sample& sample) { offsets.push_back(sample.offset_us); });
   std::sort(offsets.begin(), offsets.end());
   return offsets;
 }
 
 bool LogClock::MajorityOffsets(int64_t* low_us, int64_t* high_us) const {
   std::vector<int64_t> offsets = Offsets();
-  size_t majority = voters_ / 2 + (KDB_MUTANT(fast_clock_moves_log_time) ? 0 : 1);
+  const size_t majority = Majority();
   if (offsets.size() < majority) return false;
   *low_us = offsets[offsets.size() - majority];
   *high_us = offsets[majority - 1];

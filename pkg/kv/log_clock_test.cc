@@ -160,7 +160,7 @@ TEST_F(LogClockTest, TheFirstStampIsThatOfAMajority) {
   EXPECT_EQ(log_clock_.Now(), kTrueNoon);
 }
 
-TEST_F(LogClockTest, ANewLeaderMakesUpForAShortElectionAtOnce) {
+TEST_F(LogClockTest, WithoutAnchorsTheClocksTellTheLengthOfAnElection) {
   log_clock_.Start(kTrueNoon - 800, 3);
   EXPECT_EQ(Run(100), -800);
   peers_ = {0, 0};
@@ -262,6 +262,116 @@ TEST_F(LogClockTest, TheCalendarEnds) {
   Run(110'000);
   EXPECT_TRUE(log_clock_.Calendar().right());
   EXPECT_EQ(log_clock_.AheadMs(), 0);
+}
+
+// Member 1 of three has just been elected. Its log ends with entry 70 of term 4, an hour ago.
+class CreditTest : public LogClockTest {
+ protected:
+  // Anchors that say log time is `ahead_ms` ahead of true time.
+  raft::LogTimeReading Proven(int64_t ahead_ms) const { return {4, 70, TrueNow() + ahead_ms}; }
+  raft::LogTimeReading Rebooted(int64_t ahead_ms) const { return {0, 0, TrueNow() + ahead_ms}; }
+
+  void Elect(const raft::LogTimeReading& own, size_t voters = 3) {
+    log_clock_.Start(TrueNow() - kHour, voters, {.last_term = 4, .last_index = 70, .anchor = own});
+  }
+  void Answer(uint64_t peer, int64_t skew_ms, const raft::LogTimeReading& anchor) {
+    log_clock_.OnPeerClock(peer, TrueNow() + skew_ms, anchor);
+  }
+  int64_t Ahead() { return log_clock_.Now() - TrueNow(); }
+};
+
+TEST_F(CreditTest, OneWrongClockChangesNothing) {
+  for (const int64_t skew_ms : {int64_t{1000}, int64_t{-1000}, 8760 * kHour, -8760 * kHour}) {
+    for (const bool own : {true, false}) {
+      for (const bool rebooted : {true, false}) {
+        const raft::LogTimeReading anchor = rebooted ? Rebooted(-3) : Proven(-3);
+        clock_.skew_ms = own ? skew_ms : 0;
+        Elect(anchor);
+        Answer(2, own ? 0 : skew_ms, anchor);
+        EXPECT_EQ(Ahead(), -3) << skew_ms << " " << own << " " << rebooted;
+        Answer(3, 0, {});
+        clock_.mono_ms += 1000;
+        EXPECT_EQ(Ahead(), -2) << skew_ms << " " << own << " " << rebooted;
+      }
+    }
+  }
+}
+
+TEST_F(CreditTest, TheHighestProvenAnchorWins) {
+  Elect(Proven(-300));
+  Answer(2, -kHour, Proven(-20));
+  Answer(3, 0, Rebooted(0));
+  EXPECT_EQ(Ahead(), -20);
+}
+
+TEST_F(CreditTest, OneProvenAnchorIsEnough) {
+  clock_.skew_ms = -kHour;
+  Elect({});
+  Answer(2, 0, Proven(-5));
+  EXPECT_EQ(Ahead(), -5);
+  EXPECT_TRUE(log_clock_.Trusted());
+}
+
+TEST_F(CreditTest, AnAnchorThatIsOlderThanTheLogProvesNothing) {
+  for (const auto& [term, index] : {std::pair<uint64_t, uint64_t>{3, 900}, {4, 69}}) {
+    Elect(Proven(-400));
+    Answer(2, 0, {term, index, TrueNow()});
+    EXPECT_EQ(Ahead(), -400);
+  }
+}
+
+TEST_F(CreditTest, WithoutProofAMajorityMustHaveReachedTheTime) {
+  Elect(Rebooted(-400));
+  Answer(2, 0, Rebooted(0));
+  EXPECT_EQ(Ahead(), -400);
+}
+
+TEST_F(CreditTest, NoCreditPassesTheClocks) {
+  for (const raft::LogTimeReading& anchor : {Proven(kHour), Rebooted(kHour)}) {
+    Elect(anchor);
+    Answer(2, 0, anchor);
+    EXPECT_EQ(Ahead(), 0);
+  }
+}
+
+TEST_F(CreditTest, ASmallLagIsSlewedAndALargeOneIsStepped) {
+  peers_ = {0, 0};
+  Elect(Proven(-900));
+  EXPECT_EQ(Run(10'000), -890);
+  Elect(Proven(-5000));  // most clocks have jumped
+  EXPECT_EQ(Run(100), 0);
+}
+
+TEST_F(CreditTest, ALaterAnswerCreditsNothing) {
+  Elect(Proven(-300));
+  Answer(2, 0, {});
+  EXPECT_EQ(Ahead(), -300);
+  Answer(3, 0, Proven(0));
+  clock_.mono_ms += 10;
+  EXPECT_EQ(Ahead(), -300);
+}
+
+TEST_F(CreditTest, AGroupOfOneUsesItsOwnAnchor) {
+  clock_.skew_ms = 800;
+  Elect(Proven(0), 1);
+  EXPECT_EQ(Ahead(), 0);
+}
+
+TEST_F(CreditTest, TimeIsInDoubtUntilTheClocksConfirmIt) {
+  Elect({});
+  Answer(2, -kHour / 2, {});
+  EXPECT_EQ(Ahead(), -kHour / 2);
+  EXPECT_FALSE(log_clock_.Trusted());
+  Answer(3, 0, {});
+  clock_.mono_ms += 10;
+  EXPECT_EQ(Ahead(), 0);
+  EXPECT_TRUE(log_clock_.Trusted());
+}
+
+TEST_F(CreditTest, NonsenseIsNoAnchor) {
+  Elect({4, 70, INT64_MAX});
+  Answer(2, 0, {4, 70, INT64_MIN});
+  EXPECT_EQ(Ahead(), 0);
 }
 
 TEST_F(LogClockTest, NonsenseIsNotAClock) {

@@ -122,7 +122,7 @@ class LogVoter final : public Replica {
     if (node().Status().role != raft::Role::kLeader) return;
     node().TransferLeader(std::nullopt, [](const absl::Status&) {});  // the next look tries again
   }
-  void OnPeerClock(raft::NodeId, int64_t) override {}
+  void OnPeerClock(raft::NodeId, int64_t, const raft::LogTimeReading&) override {}
   void OnFatal(const absl::Status& status) override { env_.on_fatal(status); }
 
   SkippingMachine machine_;

@@ -48,6 +48,9 @@ void ToProto(const raft::Message& m, raftpb::Message* out) {
   out->set_lease_stamp(m.lease_stamp);
   out->set_lease_promise(m.lease_promise);
   out->set_wall_ms(m.wall_ms);
+  out->set_log_time_term(m.log_time.term);
+  out->set_log_time_index(m.log_time.index);
+  out->set_log_time_ms(m.log_time.ms);
   out->set_disk_full(m.disk_full);
   out->set_hash_index(m.state_hash.index);
   out->set_hash_digest(m.state_hash.digest);
@@ -95,6 +98,9 @@ absl::StatusOr<raft::Message> FromProto(raftpb::Message* in) {
                   .wall_ms = in->wall_ms(),
                   .disk_full = in->disk_full(),
                   .state_hash = {.index = in->hash_index(), .digest = in->hash_digest()},
+                  .log_time = {.term = in->log_time_term(),
+                               .index = in->log_time_index(),
+                               .ms = in->log_time_ms()},
                   .entries = {},
                   .snapshot = {}};
   m.entries.reserve(in->entries_size());

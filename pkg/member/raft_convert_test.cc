@@ -17,5 +17,13 @@ TEST(RaftConvertTest, VitalsArriveUnlessTheyAreMissingOrUnknown) {
   EXPECT_EQ(FromProto(&sent)->vitals, std::nullopt);
 }
 
+TEST(RaftConvertTest, AReadingOfLogTimeArrives) {
+  raft::Message message;
+  message.log_time = {.term = 3, .index = 70, .ms = 1'700'000'000'000};
+  raftpb::Message sent;
+  ToProto(message, &sent);
+  EXPECT_EQ(FromProto(&sent)->log_time, message.log_time);
+}
+
 }  // namespace
 }  // namespace kdb::member

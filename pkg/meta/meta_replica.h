@@ -57,7 +57,8 @@ class MetaReplica final : public member::Replica {
   void Look() override;
 
   void OnLeadership(raft::Role role, raft::Term term, raft::NodeId leader) override;
-  void OnPeerClock(raft::NodeId, int64_t) override {}  // the catalog has no log time
+  // The catalog has no log time.
+  void OnPeerClock(raft::NodeId, int64_t, const raft::LogTimeReading&) override {}
   void OnMembership(const raftnode::Membership& membership) override;
   void OnFatal(const absl::Status& status) override { env_.on_fatal(status); }
 

@@ -117,6 +117,15 @@ struct MemberDigest {
   friend bool operator==(const MemberDigest&, const MemberDigest&) = default;
 };
 
+// A time by the clock that the leader of `term` stamps its entries with; the core only carries it.
+// That clock was read after the leader's log had reached `index`.
+struct LogTimeReading {
+  Term term = 0;  // 0: `ms` is only an estimate
+  Index index = 0;
+  int64_t ms = 0;  // 0: there is no reading
+  friend bool operator==(const LogTimeReading&, const LogTimeReading&) = default;
+};
+
 // The longest recent wait of a member for its own machine.
 struct Delay {
   enum Cause : uint8_t { kSync, kRead, kCpu };
@@ -162,6 +171,9 @@ struct Message {
   bool disk_full = false;
   StateHash state_hash = {};
   MemberDigest digest = {};  // only in kHeartbeatReply, filled in by the driver
+  // Filled in by the driver. kAppend and kHeartbeat have the leader's log time. An answer to a new
+  // leader has the sender's anchor: an earlier leader's reading, plus the time since.
+  LogTimeReading log_time = {};
   // The kHeartbeat of a tick has the best figures of the other members. Its reply and kTransferTo
   // have the sender's own. Releases before 0.9.0 send none.
   std::optional<Vitals> vitals = {};

@@ -63,7 +63,7 @@ Driver::Driver(const Parts& parts, std::unique_ptr<wal::Wal> log, const wal::Rec
       log_(std::move(log)),
       metrics_(parts.metrics),
       admission_(options_.max_outstanding),
-      sender_(parts.transport, clock_),
+      sender_(parts.transport, clock_, options_.log_time),
       raft_role_(parts.executors.raft),
       log_role_(parts.executors.log),
       apply_role_(parts.executors.apply),
@@ -302,7 +302,7 @@ void Driver::Step(std::vector<raft::Message> messages) {
                      KDB_MUTANT(late_clock_sample_counts);
   bool disk_full = troubles_.contains(Trouble::kLogDiskFull);
   for (raft::Message& m : messages) {
-    if (m.wall_ms != 0 && fresh) observer_.OnPeerClock(m.from, m.wall_ms);
+    if (fresh) NoteClocks(m);
     if (m.state_hash.index != 0) observer_.OnPeerHash(m.from, m.state_hash);
     if (m.digest.run != 0) observer_.OnPeerDigest(m.from, m.digest);
     // It cannot be written, and what waits to be written must stay bounded. The leader sends it
@@ -314,6 +314,14 @@ void Driver::Step(std::vector<raft::Message> messages) {
     if (m.type == raft::MessageType::kAppendReply && !m.reject)
       acknowledged_ = std::max(acknowledged_, m.index);
     raft_.Step(std::move(m));
+  }
+}
+
+void Driver::NoteClocks(const raft::Message& m) {
+  if (raft::IsAnswer(m.type)) {
+    if (m.wall_ms != 0) observer_.OnPeerClock(m.from, m.wall_ms, m.log_time);
+  } else if (m.log_time.ms != 0 && m.term >= raft_.term() && options_.log_time != nullptr) {
+    options_.log_time->OnLeaderTime(m.log_time);
   }
 }
 
@@ -397,7 +405,14 @@ void Driver::NoteLeadership() {
   }
   transfers_.Check(raft_, clock_.Monotonic());
   Publish();
+  if (leads && options_.log_time != nullptr) NoteElection();
   observer_.OnLeadership(now.role, now.term, now.leader);
+}
+
+// If the log does not know that entry's term, this term stands in: no anchor is that new.
+void Driver::NoteElection() {
+  const raft::Index last = raft_.Status().term_start - 1;
+  options_.log_time->OnElected(cache_.TermAt(last).value_or(raft_.term()), last);
 }
 
 // The core starts as a follower, and only ticks and messages make it do anything but apply.

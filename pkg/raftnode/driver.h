@@ -87,6 +87,7 @@ class Driver final : private RoleEvents {
   void Drain();
   void Refuse(Inbox inbox, const absl::Status& why);
   void Step(std::vector<raft::Message> messages);
+  void NoteClocks(const raft::Message& m);
   void Propose(std::vector<Proposal> proposals);
   void ProposeRun(std::vector<Proposal> run);
   void ProposeConfChange(Proposal proposal);
@@ -103,6 +104,7 @@ class Driver final : private RoleEvents {
   void WatchReads();
   void NeedSnapshot(raft::Index index);
   void NoteLeadership();
+  void NoteElection();
 
   bool TakesPart() const;
   void Tick();

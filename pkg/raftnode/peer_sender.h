@@ -1,12 +1,12 @@
 // The way out to the peers: stamps answers with this member's wall clock (design 4), the newest
-// hash of its state and its running digest.
+// hash of its state and its running digest. It also adds log time to the messages that carry it.
 #pragma once
 
-#include <utility>
 #include <vector>
 
 #include "pkg/base/clock.h"
 #include "pkg/base/mutex.h"
+#include "pkg/raftnode/log_time_keeper.h"
 #include "pkg/raftnode/transport.h"
 
 namespace kdb::raftnode {
@@ -14,21 +14,11 @@ namespace kdb::raftnode {
 // Thread-safe.
 class PeerSender {
  public:
-  // Both outlive the object.
-  PeerSender(Transport& transport, const Clock& clock) : transport_(transport), clock_(clock) {}
+  // All outlive the object. `log_time` may be null.
+  PeerSender(Transport& transport, const Clock& clock, LogTimeKeeper* log_time = nullptr)
+      : transport_(transport), clock_(clock), log_time_(log_time) {}
 
-  void Send(std::vector<raft::Message> messages) {
-    if (messages.empty()) return;
-    int64_t wall_ms = clock_.WallMillis();
-    const Stamps stamps = GetStamps();
-    for (raft::Message& m : messages) {
-      if (!raft::IsAnswer(m.type)) continue;
-      m.wall_ms = wall_ms;
-      m.state_hash = stamps.hash;
-      if (m.type == raft::MessageType::kHeartbeatReply) m.digest = stamps.digest;
-    }
-    transport_.Send(std::move(messages));
-  }
+  void Send(std::vector<raft::Message> messages);
   void SetStateHash(const raft::StateHash& hash) {
     MutexLock lock(mu_);
     stamps_.hash = hash;
@@ -44,6 +34,7 @@ class PeerSender {
     raft::MemberDigest digest;
   };
 
+  raft::LogTimeReading LogTimeFor(const raft::Message& m) const;
   Stamps GetStamps() const {
     MutexLock lock(mu_);
     return stamps_;
@@ -51,6 +42,7 @@ class PeerSender {
 
   Transport& transport_;
   const Clock& clock_;
+  LogTimeKeeper* const log_time_;
   mutable Mutex mu_;
   Stamps stamps_ ABSL_GUARDED_BY(mu_);
 };

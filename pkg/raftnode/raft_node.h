@@ -31,6 +31,7 @@
 #include "pkg/raft/raft.h"
 #include "pkg/raftnode/disk_watch.h"
 #include "pkg/raftnode/group_room.h"
+#include "pkg/raftnode/log_time_keeper.h"
 #include "pkg/raftnode/state_machine.h"
 #include "pkg/raftnode/transport.h"
 #include "pkg/wal/wal.h"
@@ -60,7 +61,8 @@ struct Options {
   std::chrono::milliseconds fsync_stall{1000};
   // Returns the age of the oldest unfinished table read. The raft role calls it at each tick.
   std::function<Clock::Duration()> oldest_read = {};
-  DiskLimits disk;  // of the disk that the log is on
+  LogTimeKeeper* log_time = nullptr;  // outlives the node; null: the group has no log time
+  DiskLimits disk;                    // of the disk that the log is on
   // A leader answers reads without a round while a majority has promised not to vote. This relies
   // on the rates of the members' clocks (raft/lease.h).
   bool lease_reads = false;
@@ -102,8 +104,10 @@ class Observer {
   // fetched and installed, before a start (pkg/snapshot/install.h). Repeated; nullopt: not any
   // more.
   virtual void OnSnapshotNeeded(std::optional<raft::Index> index) = 0;
-  // A peer's wall clock, as it came with an answer (design 4: log time follows the median).
-  virtual void OnPeerClock(raft::NodeId peer, int64_t wall_ms) = 0;
+  // A peer's wall clock, as it came with an answer (design 4: log time follows the median), and
+  // the answer's anchor, which may be empty.
+  virtual void OnPeerClock(raft::NodeId peer, int64_t wall_ms,
+                           const raft::LogTimeReading& anchor) = 0;
   // The newest hash of a peer's state, with every answer that carries one.
   virtual void OnPeerHash(raft::NodeId, const raft::StateHash&) {}
   // A peer's running digest, with every answer to a heartbeat that carries one.

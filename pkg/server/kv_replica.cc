@@ -65,6 +65,13 @@ KvReplica::KvReplica(const KvReplicaOptions& options, const catalog::BirthCertif
       options_(options),
       readers_(std::move(readers), env.executors.raft, options.max_reply_bytes),
       proposer_(clock_),
+      anchors_({.proposer = proposer_,
+                .clock = clock_,
+                .boot_id = options.boot_id,
+                .fs = env.fs,
+                .path = options.raft.paths.anchor(),
+                .background = env.executors.background,
+                .logger = env.logger}),
       log_time_(proposer_, env.logger, env.metrics),
       script_log_(env.logger, env.clock, env.metrics, [this] { return leads(); }),
       waiters_(options.awaited, env.clock, env.metrics),
@@ -110,7 +117,9 @@ absl::Status KvReplica::Open(const catalog::BirthCertificate& birth) {
                                      .leads = [this] { return leads(); },
                                      .on_fatal = [this](const absl::Status& s) { OnFatal(s); }});
   levels_ = std::make_unique<member::LevelWatch>(ForLevels());
-  KDB_RETURN_IF_ERROR(StartNode(options_.raft, birth, *state_));
+  raftnode::Options raft = options_.raft;
+  raft.log_time = &anchors_;
+  KDB_RETURN_IF_ERROR(StartNode(std::move(raft), birth, *state_));
   proposer_.SetNode(&node(), state_.get());
   backups_ = std::make_unique<BackupSource>(BackupSource::Parts{
       birth.gid(), node(), *state_, proposer_, env_.executors, env_.clock, env_.metrics, fenced()});
@@ -190,7 +199,10 @@ void KvReplica::ProposeHashReport(raftnode::ProposeDone done) {
   proposer_.Propose(kv::EntryKind::kHashCheck, kv::kReportOnly, std::move(done));
 }
 
-void KvReplica::Look() { log_time_.Look(); }
+void KvReplica::Look() {
+  log_time_.Look();
+  anchors_.Look(node().End());
+}
 
 void KvReplica::ProposeHash(const std::optional<raft::StateHash>& verdict,
                             std::function<void(bool)> done) {
@@ -223,6 +235,7 @@ KvReplica::~KvReplica() {
     stopping_ = true;
   }
   StopNode();
+  anchors_.StopLeading(leads_in_.load(std::memory_order_relaxed));
   if (prefetcher_ != nullptr) prefetcher_->Close();
   readers_.Close();
   reads_.Revoke();
@@ -401,11 +414,12 @@ void KvReplica::OnLeadership(raft::Role role, raft::Term term, raft::NodeId lead
   const raft::Term led_in = leads_in_.load(std::memory_order_relaxed);
   const raft::Term leads_in = role == raft::Role::kLeader ? term : 0;
   if (led_in != 0 && leads_in != led_in) {
+    anchors_.StopLeading(led_in);
     proposer_.StopLeading();
     levels_->StopLeading();
   }
   if (leads_in != 0 && leads_in != led_in) {
-    proposer_.StartLeading(leads_in, state_->applied_log_time_ms());
+    proposer_.StartLeading(leads_in, state_->applied_log_time_ms(), anchors_.Succession());
     expiry_->StartLeading();
     levels_->StartLeading();
   }
@@ -414,8 +428,9 @@ void KvReplica::OnLeadership(raft::Role role, raft::Term term, raft::NodeId lead
   Replica::OnLeadership(role, term, leader);
 }
 
-void KvReplica::OnPeerClock(raft::NodeId peer, int64_t wall_ms) {
-  proposer_.OnPeerClock(peer, wall_ms);
+void KvReplica::OnPeerClock(raft::NodeId peer, int64_t wall_ms,
+                            const raft::LogTimeReading& anchor) {
+  proposer_.OnPeerClock(peer, wall_ms, anchor);
 }
 
 void KvReplica::OnFatal(const absl::Status& status) {

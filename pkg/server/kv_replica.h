@@ -20,6 +20,7 @@
 #include "pkg/obs/log.h"
 #include "pkg/obs/metrics.h"
 #include "pkg/raftnode/raft_node.h"
+#include "pkg/server/anchors/anchor_keeper.h"
 #include "pkg/server/expiry.h"
 #include "pkg/server/leader_script_log.h"
 #include "pkg/server/log_time_watch.h"
@@ -62,6 +63,7 @@ struct KvReplicaOptions {
   Executor* limits_thread = nullptr;
   // The keys that blocked clients wait for. It outlives the replica. Null: no op waits for them.
   pubsub::AwaitedNames* awaited = nullptr;
+  uint64_t boot_id = 0;  // of ReadBootId
 };
 
 // Thread-safe.
@@ -114,7 +116,7 @@ class KvReplica final : public member::Replica, public MoveSource {
   exec::SlotSet owned() const { return state_->owned(); }
   // Empty when it is not known or it is this node.
   std::string LeaderAddress() const { return group_.LeaderAddress(); }
-  // Also that log time is ahead.
+  // Also that log time is ahead or in doubt.
   std::string Trouble() const override;
   void ProposeHashReport(raftnode::ProposeDone done) override;
   // Adds the group's keys, level, sessions, room and script count to a report for meta.
@@ -146,7 +148,7 @@ class KvReplica final : public member::Replica, public MoveSource {
                    std::function<void(bool)> done) override;
   void Look() override;
   void OnLeadership(raft::Role role, raft::Term term, raft::NodeId leader) override;
-  void OnPeerClock(raft::NodeId peer, int64_t wall_ms) override;
+  void OnPeerClock(raft::NodeId peer, int64_t wall_ms, const raft::LogTimeReading& anchor) override;
   void OnPeerDigest(raft::NodeId peer, const raft::MemberDigest& digest) override;
   void OnMembership(const raftnode::Membership& membership) override;
   void OnFatal(const absl::Status& status) override;
@@ -182,6 +184,7 @@ class KvReplica final : public member::Replica, public MoveSource {
   const KvReplicaOptions options_;
   Readers readers_;
   Proposer proposer_;
+  AnchorKeeper anchors_;
   LogTimeWatch log_time_;
   LeaderScriptLog script_log_;
   ImportGate imports_;

@@ -12,6 +12,7 @@
 #include "pkg/base/status.h"
 #include "pkg/obs/stop_log.h"
 #include "pkg/rpc/generation.h"
+#include "pkg/server/anchors/anchor_file.h"
 #include "pkg/server/copies/knowledge.h"
 #include "pkg/storage/write_buffer.h"
 
@@ -22,6 +23,15 @@ constexpr std::chrono::milliseconds kReportEvery{1000};
 
 std::string ClusterOf(const datadir::Identity& identity) {
   return identity.birth ? identity.birth->cluster_id() : "";
+}
+
+// A random id makes each start of the member count as a reboot.
+uint64_t BootId(const member::ReplicaEnvironment& env) {
+  const absl::StatusOr<uint64_t> id = ReadBootId(env.fs);
+  if (id.ok()) return *id;
+  env.logger->warn("the boot id is unknown, so the wall clock measures the time of a restart: {}",
+                   id.status().ToString());
+  return Random(env.seed).Next();
 }
 
 // The other members are told what the state knows.
@@ -170,7 +180,8 @@ absl::StatusOr<std::unique_ptr<member::Replica>> KvServer::StartReplica(
                                    .disk = &disk_gauge_,
                                    .prefetch_threads = Borrowed(prefetch_threads_),
                                    .limits_thread = limits_thread_.get(),
-                                   .awaited = &pubsub_.awaited()},
+                                   .awaited = &pubsub_.awaited(),
+                                   .boot_id = BootId(env)},
                                   *identity.birth, id, with_commands, Borrowed(readers_));
   if (replica.ok())
     (*replica)->group().OnFencedPeer([this] { copies_service_.FollowFencedPeer(); });

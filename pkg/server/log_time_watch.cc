@@ -7,6 +7,11 @@
 namespace kdb::server {
 namespace {
 
+constexpr char kLogTimeInDoubt[] =
+    "the shard's replicated clock may be behind, because the clocks of the reachable members "
+    "disagree and no member has a proven anchor. Keys that get a TTL now may expire early: start "
+    "the missing members, and check the time synchronization";
+
 std::string Describe(int64_t ahead_ms) {
   // It comes back by 1 per mille.
   const double days = static_cast<double>(ahead_ms) / 86'400;
@@ -30,6 +35,7 @@ LogTimeWatch::LogTimeWatch(Proposer& proposer, obs::Logger logger, obs::Registry
           "On the leader: how far the shard's replicated clock is ahead of the members' clocks")) {}
 
 void LogTimeWatch::Look() {
+  LookAtDoubt();
   clock_skew_.Set(static_cast<double>(proposer_.SkewMs()) / 1000);
   const int64_t ahead_ms = proposer_.AheadMs();
   ahead_.Set(static_cast<double>(ahead_ms) / 1000);
@@ -42,11 +48,18 @@ void LogTimeWatch::Look() {
   if (right)
     logger_->info("the shard's replicated clock is correct again, or another member leads");
   if (was_right) logger_->warn("{}", trouble);
-  // The next leader goes on from the last entry. Time that is lost then makes log time less ahead,
-  // and what expires at a certain time does so that much later. A rescue finds the calendar in the
+  // No credit passes the clocks, so the next leader goes on from the last entry. Keys then expire
+  // later by the time that is lost. A rescue finds the calendar in the
   // tick, even if no client writes. The last tick says that the calendar has ended.
   const std::string stamp = kv::EncodeBatchStamp({.right_from_ms = calendar->right_from_ms()});
   proposer_.Propose(kv::EntryKind::kTick, stamp, [](const absl::StatusOr<Payload>&) {});
+}
+
+void LogTimeWatch::LookAtDoubt() {
+  const bool in_doubt = proposer_.InDoubt();
+  if (in_doubt_.exchange(in_doubt) == in_doubt) return;
+  if (in_doubt) return logger_->warn("{}", kLogTimeInDoubt);
+  logger_->info("the shard's replicated clock is no longer in doubt, or another member leads");
 }
 
 std::string LogTimeWatch::SetTrouble(std::string trouble) {
@@ -55,6 +68,7 @@ std::string LogTimeWatch::SetTrouble(std::string trouble) {
 }
 
 std::string LogTimeWatch::Trouble() const {
+  if (in_doubt_) return kLogTimeInDoubt;
   MutexLock lock(mu_);
   return trouble_;
 }

@@ -1,7 +1,8 @@
-// Log time ahead of the members' clocks (design 4): what the leader of a shard group tells people
-// of it, and what it does for the next leader.
+// Log time that is ahead of the members' clocks, or in doubt (design 4): what the leader of a shard
+// group tells people of it, and what it does for the next leader.
 #pragma once
 
+#include <atomic>
 #include <string>
 
 #include "pkg/base/clock.h"
@@ -24,12 +25,15 @@ class LogTimeWatch {
   std::string Trouble() const;
 
  private:
+  void LookAtDoubt();
   std::string SetTrouble(std::string trouble);  // the one before
 
   Proposer& proposer_;
   const obs::Logger logger_;
   obs::Gauge& clock_skew_;
   obs::Gauge& ahead_;
+
+  std::atomic<bool> in_doubt_ = false;
 
   mutable Mutex mu_;
   std::string trouble_ ABSL_GUARDED_BY(mu_);

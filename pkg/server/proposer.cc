@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "pkg/base/mutant.h"
+
 namespace kdb::server {
 namespace {
 
@@ -101,9 +103,10 @@ void Proposer::SetVoters(const std::vector<raft::NodeId>& voters) {
   log_clock_.SetVoters(voters);
 }
 
-void Proposer::StartLeading(raft::Term term, int64_t applied_ms) {
+void Proposer::StartLeading(raft::Term term, int64_t applied_ms,
+                            const kv::LogClock::Succession& succession) {
   MutexLock lock(mu_);
-  log_clock_.Start(applied_ms, voters_.size());
+  log_clock_.Start(applied_ms, voters_.size(), succession);
   log_clock_.SetVoters(voters_);
   leads_in_ = term;
 }
@@ -114,9 +117,9 @@ void Proposer::StopLeading() {
   leads_in_ = 0;
 }
 
-void Proposer::OnPeerClock(raft::NodeId peer, int64_t wall_ms) {
+void Proposer::OnPeerClock(raft::NodeId peer, int64_t wall_ms, const raft::LogTimeReading& anchor) {
   MutexLock lock(mu_);
-  log_clock_.OnPeerClock(peer, wall_ms);
+  log_clock_.OnPeerClock(peer, wall_ms, anchor);
 }
 
 bool Proposer::Synced() {
@@ -128,6 +131,21 @@ int64_t Proposer::NowMs() {
   MutexLock lock(mu_);
   FollowStateLocked();
   return log_clock_.Now();
+}
+
+int64_t Proposer::AnchorTimeMs(raft::Term term) {
+  MutexLock lock(mu_);
+  if (leads_in_ == 0 || leads_in_ != term) return 0;
+  FollowStateLocked();
+  const int64_t now_ms = log_clock_.Now();
+  return log_clock_.Trusted() || KDB_MUTANT(doubtful_time_gives_anchors) ? now_ms : 0;
+}
+
+bool Proposer::InDoubt() {
+  MutexLock lock(mu_);
+  if (leads_in_ == 0 || !log_clock_.Synced()) return false;
+  log_clock_.Now();
+  return !log_clock_.Trusted();
 }
 
 std::optional<exec::LogCalendar> Proposer::Calendar() {

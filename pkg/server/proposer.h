@@ -51,13 +51,19 @@ class Proposer {
   // Whose clocks make log time, from now on.
   void SetVoters(const std::vector<raft::NodeId>& voters);
   // This node became leader in `term` of a group whose state stands at `applied_ms`.
-  void StartLeading(raft::Term term, int64_t applied_ms);
+  void StartLeading(raft::Term term, int64_t applied_ms,
+                    const kv::LogClock::Succession& succession = {});
   void StopLeading();
-  void OnPeerClock(raft::NodeId peer, int64_t wall_ms);
+  void OnPeerClock(raft::NodeId peer, int64_t wall_ms, const raft::LogTimeReading& anchor);
   // Whether NowMs is the group's time: it lags until a new leader knows a majority's clocks.
   bool Synced();
   // Log time as a leader knows it now.
   int64_t NowMs();
+  // Log time for the members' anchors. 0 unless this member leads in `term`, and its log time is
+  // kv::LogClock::Trusted.
+  int64_t AnchorTimeMs(raft::Term term);
+  // Whether this leader serves with a log time that is not trusted.
+  bool InDoubt();
   // For wall times of clients, as LogClock says; nullopt: this leader is not Synced.
   std::optional<exec::LogCalendar> Calendar();
   int64_t AheadMs();

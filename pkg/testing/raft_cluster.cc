@@ -136,7 +136,9 @@ void RaftMember::OnLeadership(raft::Role role, raft::Term term, raft::NodeId lea
   term_ = term;
 }
 
-void RaftMember::OnPeerClock(raft::NodeId peer, int64_t) { peer_clocks.push_back(peer); }
+void RaftMember::OnPeerClock(raft::NodeId peer, int64_t, const raft::LogTimeReading&) {
+  peer_clocks.push_back(peer);
+}
 
 void RaftMember::OnMembership(const raftnode::Membership& membership) {
   group.SetMembership(membership);

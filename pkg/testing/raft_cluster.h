@@ -77,7 +77,7 @@ class RaftMember : private raftnode::Observer {
  private:
   void OnTornTail(uint64_t) override { ++torn_tails; }
   void OnLeadership(raft::Role role, raft::Term term, raft::NodeId leader) override;
-  void OnPeerClock(raft::NodeId peer, int64_t wall_ms) override;
+  void OnPeerClock(raft::NodeId peer, int64_t wall_ms, const raft::LogTimeReading& anchor) override;
   void OnMembership(const raftnode::Membership& membership) override;
   void OnMembershipKnown() override { group.ForgetRemoved(); }
   void OnSnapshotNeeded(std::optional<raft::Index>) override {}

@@ -63,7 +63,7 @@ class Member final : public raftnode::Transport, public raftnode::Observer {
   void OnLeadership(raft::Role role, raft::Term, raft::NodeId) override {
     leads = role == raft::Role::kLeader;
   }
-  void OnPeerClock(raft::NodeId, int64_t) override {}
+  void OnPeerClock(raft::NodeId, int64_t, const raft::LogTimeReading&) override {}
   void OnMembership(const raftnode::Membership&) override {}
   void OnMembershipKnown() override {}
   void OnSnapshotNeeded(std::optional<raft::Index>) override {}

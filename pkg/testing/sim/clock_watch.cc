@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <utility>
 
 #include "pkg/testing/history.h"
 
@@ -88,7 +89,25 @@ int64_t ClockWatch::Latest(const ServerGroup& group) {
     ahead_ms.push_back(server->machine().clock.MostAheadMs());
   }
   std::sort(ahead_ms.begin(), ahead_ms.end(), std::greater<>());
-  return now_ms + ahead_ms[HadOneVoter(group) ? 0 : 1] + kToleranceMs;
+  // A new leader's credit never passes the fastest clock.
+  const int64_t by_two_ms =
+      std::min(ahead_ms[0], ahead_ms[HadOneVoter(group) ? 0 : 1] + RebootErrorMs(group));
+  return now_ms + by_two_ms + kToleranceMs;
+}
+
+int64_t ClockWatch::RebootErrorMs(const ServerGroup& group) {
+  std::vector<int64_t> forward_ms = {0, 0};
+  bool rebooted = false;
+  for (const auto& server : group.servers()) {
+    Jumps& jumps = jumps_[server.get()];
+    const int64_t ahead_ms = server->machine().clock.AheadMs();
+    const int64_t gain_ms = ahead_ms - std::exchange(jumps.ahead_ms, ahead_ms);
+    if (gain_ms > kLookEvery.count()) jumps.forward_ms += gain_ms;  // drift gains far less
+    forward_ms.push_back(jumps.forward_ms);
+    rebooted = rebooted || server->machine().boot_id > 1;
+  }
+  std::sort(forward_ms.begin(), forward_ms.end(), std::greater<>());
+  return rebooted ? forward_ms[1] : 0;
 }
 
 void ClockWatch::Look(const ServerGroup& group, int64_t latest_ms) {

@@ -43,6 +43,13 @@ class ClockWatch {
     int64_t reached_ms = 0;  // and all have applied this
   };
 
+  struct Jumps {
+    int64_t ahead_ms = 0;    // at the last look
+    int64_t forward_ms = 0;  // their sum
+  };
+
+  // How much too long the wall clocks of two members may have measured a reboot.
+  int64_t RebootErrorMs(const ServerGroup& group);
   // The latest that the group's log time may be, by its own clocks.
   int64_t Latest(const ServerGroup& group);
   void Look(const ServerGroup& group, int64_t latest_ms);
@@ -54,6 +61,7 @@ class ClockWatch {
   std::set<uint64_t> had_one_voter_;                  // groups
   std::map<uint64_t, storage::SystemRecord> newest_;  // that a member has, by group
   std::map<uint64_t, storage::SystemRecord> marked_;
+  std::map<const SimServer*, Jumps> jumps_;
   std::vector<Seen> seen_;  // oldest first; nothing in it ever falls
 };
 

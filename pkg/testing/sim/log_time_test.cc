@@ -1,5 +1,5 @@
-// What clients see of expiry when most clocks of a shard group are wrong: through a proxy, with
-// three members.
+// What clients see of expiry when clocks of a shard group are wrong: through a proxy, with three
+// members.
 #include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -164,6 +164,55 @@ TEST_F(LogTimeTest, WallTimesSurviveAFailOver) {
   EXPECT_EQ(Ask({"set", "k", "v", "pxat", fmt::format("{}123", at)}), "+OK\r\n");
   cluster_.shard().leader()->Stop(End::kKill);
   EXPECT_EQ(Number({"pexpiretime", "k"}), at * 1000 + 123);
+}
+
+// The parameter is the error of member 0's clock.
+class OneWrongClockTest : public LogTimeTest, public ::testing::WithParamInterface<int64_t> {
+ protected:
+  OneWrongClockTest() {
+    Server(0).machine().clock.JumpWall(GetParam());
+    world_.loop.RunFor(kSettled);
+    EXPECT_EQ(Ask({"set", "any", "v"}), "+OK\r\n");
+    world_.loop.RunFor(seconds(25));
+  }
+
+  // Member 2 is down until the lock is taken. The wrong clock is then one of two.
+  void ExpectALockToLast() {
+    world_.loop.RunFor(seconds(3));
+    Ask({"get", "any"});  // the proxy learns the log time
+    EXPECT_EQ(Ask({"set", "lock", "v", "nx", "px", "20000"}), "+OK\r\n");
+    Server(2).Start();
+    world_.loop.RunFor(milliseconds(19'900));
+    EXPECT_EQ(Number({"exists", "lock"}), 1);
+    world_.loop.RunFor(milliseconds(200));
+    EXPECT_EQ(Number({"exists", "lock"}), 0);
+    EXPECT_THAT(Leader().Trouble(), IsEmpty());
+  }
+  void RestartTwoAfter(End how, seconds outage) {
+    for (size_t i : {0, 1, 2}) Server(i).Stop(how);
+    world_.loop.RunFor(outage);
+    for (size_t i : {0, 1}) Server(i).Start();
+  }
+};
+
+INSTANTIATE_TEST_SUITE_P(Errors, OneWrongClockTest,
+                         ::testing::Values(-1000, 1000, -8760 * kHourMs, 8760 * kHourMs));
+
+TEST_P(OneWrongClockTest, ALockLastsAfterAFailOver) {
+  Server(2).Stop(End::kKill);
+  if (SimServer* leader = cluster_.shard().leader()) leader->Stop(End::kKill);
+  for (size_t i : {0, 1}) Server(i).Start();
+  ExpectALockToLast();
+}
+
+TEST_P(OneWrongClockTest, ALockLastsAfterAllWereKilled) {
+  RestartTwoAfter(End::kKill, seconds(30));
+  ExpectALockToLast();
+}
+
+TEST_P(OneWrongClockTest, ALockLastsAfterAllHaveRebooted) {
+  RestartTwoAfter(End::kPowerOff, seconds(30));
+  ExpectALockToLast();
 }
 
 }  // namespace

@@ -4,12 +4,16 @@
 #include <utility>
 
 #include "pkg/base/status.h"
+#include "pkg/shard/feature_versions.h"
 #include "pkg/testing/sim/sim_server.h"
 
 namespace kdb::sim {
 
 RaftStreams::RaftStreams(World& world, testing::EndpointId endpoint, member::MemberIdentity self)
-    : world_(world), endpoint_(endpoint), self_(std::move(self)) {
+    : world_(world),
+      endpoint_(endpoint),
+      self_(std::move(self)),
+      knows_anchors_(self_.apply_level > shard::kRelease09.groups) {
   self_.run = world.loop.random().Next() | 1;
   // The copy claims an old release, so a peer that believes the copy can be noticed.
   if (endpoint >= kFirstDiskCopy) self_.apply_level = 0;
@@ -53,6 +57,7 @@ void RaftStreams::Send(std::vector<raft::Message> messages) {
     if (world_.lose_entries.contains(endpoint_) && std::ranges::any_of(m.entries, has_data))
       continue;
     if (world_.scenario.lasting.course == Course::kOldPeers) m.vitals.reset();
+    if (!knows_anchors_) m.log_time = {};
     auto it = lanes_.find(m.to);
     if (it == lanes_.end()) continue;
     const std::shared_ptr<Lane>& lane = it->second;
@@ -87,6 +92,7 @@ absl::Status RaftStreams::Receive(Lane& lane, raft::Message message) {
     lane.accepted_version = version();
   }
   world_.Require(lane.from < kFirstDiskCopy, "a copy of a disk counts as a member");
+  if (!knows_anchors_) message.log_time = {};
   node_->Deliver({std::move(message)});
   return absl::OkStatus();
 }

@@ -60,6 +60,7 @@ class RaftStreams final : public raftnode::Transport {
   World& world_;
   const testing::EndpointId endpoint_;
   member::MemberIdentity self_;
+  const bool knows_anchors_;  // 0.9.0 neither sends nor reads log time in messages
   member::RunCheck runs_;
   member::GroupView* group_ = nullptr;
   raftnode::RaftNode* node_ = nullptr;

@@ -65,6 +65,7 @@ class SimMachine {
   std::vector<Executor*> workers();
 
   testing::FakeClock clock;
+  uint64_t boot_id = 1;  // changes with each power failure
   SimDisk disk;
   obs::Registry metrics;
 

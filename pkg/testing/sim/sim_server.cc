@@ -165,6 +165,7 @@ void SimServer::Stop(End how) {
   world_.trace.Note(name_, "{}", kEndNames[static_cast<int>(how)]);
   running_ = false;
   powered_ = how != End::kPowerOff;
+  if (!powered_) ++machine_.boot_id;
   led_ = false;
   if (!powered_) ++power_losses_;
   // A dead process answers nothing: what its destructor says is not heard.
