@@ -104,7 +104,7 @@ int64_t ClockWatch::RebootErrorMs(const ServerGroup& group) {
     const int64_t gain_ms = ahead_ms - std::exchange(jumps.ahead_ms, ahead_ms);
     if (gain_ms > kLookEvery.count()) jumps.forward_ms += gain_ms;  // drift gains far less
     forward_ms.push_back(jumps.forward_ms);
-    rebooted = rebooted || server->machine().boot_id > 1;
+    rebooted = rebooted || server->power_losses() > 0;
   }
   std::sort(forward_ms.begin(), forward_ms.end(), std::greater<>());
   return rebooted ? forward_ms[1] : 0;

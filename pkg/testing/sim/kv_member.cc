@@ -74,7 +74,7 @@ absl::StatusOr<std::unique_ptr<member::Replica>> KvMember::StartReplica(
   // These options decide results, and a restore replays the log with those of real servers.
   if (world().scenario.backups || world().scenario.rescue) options.shard.rules = {};
   options.shard.local.known_apply_level = services_.apply_level;
-  options.boot_id = machine().boot_id;
+  options.boot_id = machine().power_losses;
   options.disk = &disk_gauge_;
   options.prefetch_threads = machine().workers();
   if (world().scenario.limits) options.limits_thread = &machine().thread(SimMachine::kBackground);

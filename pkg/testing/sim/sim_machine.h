@@ -65,7 +65,7 @@ class SimMachine {
   std::vector<Executor*> workers();
 
   testing::FakeClock clock;
-  uint64_t boot_id = 1;  // changes with each power failure
+  uint64_t power_losses = 0;  // serves as the boot id
   SimDisk disk;
   obs::Registry metrics;
 

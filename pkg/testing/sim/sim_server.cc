@@ -165,9 +165,8 @@ void SimServer::Stop(End how) {
   world_.trace.Note(name_, "{}", kEndNames[static_cast<int>(how)]);
   running_ = false;
   powered_ = how != End::kPowerOff;
-  if (!powered_) ++machine_.boot_id;
+  if (!powered_) ++machine_.power_losses;
   led_ = false;
-  if (!powered_) ++power_losses_;
   // A dead process answers nothing: what its destructor says is not heard.
   for (const auto& connection : std::exchange(connections_, {})) {
     connection->CloseAtServer(powered_);

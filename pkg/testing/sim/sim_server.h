@@ -67,7 +67,7 @@ class SimServer {
   bool running() const { return running_; }
   uint64_t life() const { return life_; }  // grows with each start
   bool powered() const { return powered_; }
-  uint64_t power_losses() const { return power_losses_; }
+  uint64_t power_losses() const { return machine_.power_losses; }
   const std::string& name() const { return name_; }
   testing::EndpointId endpoint() const { return machine_.endpoint(); }
   SimMachine& machine() { return machine_; }
@@ -119,7 +119,6 @@ class SimServer {
   std::unique_ptr<SimMember> member_;
   std::vector<std::shared_ptr<Connection>> connections_;
   uint64_t life_ = 0;
-  uint64_t power_losses_ = 0;
   Release release_ = world_.scenario.rollbacks ? Release::kPrevious : Release::kCurrent;
   bool started_empty_ = false;
   bool running_ = false;
