@@ -62,5 +62,7 @@ inline constexpr uint32_t kReceiverLevel = 15;
 inline constexpr uint32_t kWaiterLevel = 15;
 // Commands answer as Redis does, where earlier levels differed without an error.
 inline constexpr uint32_t kParityLevel = 15;
+// Runs and moves lift no log time, and pad the expiries that they carry to another group.
+inline constexpr uint32_t kOwnTimeLevel = 15;
 
 }  // namespace kdb

@@ -37,6 +37,7 @@ namespace kdb::exec {
 using SlotSet = std::bitset<shard::kSlots>;
 
 class CommandPrices;  // command_prices.h
+class GroupTimes;     // group_times.h
 class Lenders;        // lenders.h
 class Outbox;         // outbox.h
 class ScriptRunner;   // script_runner.h
@@ -100,6 +101,9 @@ struct Borrowing {
   Lenders* lenders = nullptr;  // null if the group or the proxy is below kOrderLevel
   // Set if only keys are borrowed. Their owner creates values in the same slots meanwhile.
   std::optional<absl::FunctionRef<uint64_t(shard::Slot)>> new_generation = {};
+  const GroupTimes* times = nullptr;  // null below kOwnTimeLevel: all keys expire by now_ms
+  // With `times`: lowered to the earliest expiry time of the keys and fields that were not hidden.
+  int64_t earliest_shown_ms = INT64_MAX;
 };
 
 // A reader of borrowed records returns this for one that it lacks. The command then replies null,

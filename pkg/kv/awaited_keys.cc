@@ -26,7 +26,7 @@ absl::StatusOr<AwaitedKeys::Key> AwaitedKeys::Read(const wire::Watch& mark,
   exec::Head head;
   if (!exec::DecodeHead(record, &head)) return exec::BadHead(record);
   const exec::Type type = mark.rev == kAwaitedListMark ? exec::Type::kList : exec::Type::kSortedSet;
-  if (head.type != type || exec::Expired(env, head)) return key;
+  if (head.type != type || exec::Expired(env, partition.slot, head)) return key;
   exec::TreeRoot root;
   if (!exec::DecodeRoot(head.payload, &root)) return exec::BadPage(partition, 0, 0);
   exec::PageReader page(root.page);

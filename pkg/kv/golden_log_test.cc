@@ -219,7 +219,8 @@ class LogPlayer {
       import.clock = wire::SourceClock{
           .right_from_ms =
               ahead_ms > 0 ? exec::LogCalendar(log_.now_ms, ahead_ms).right_from_ms() : 0,
-          .offset_ms = line.Number("offset", int64_t{0})};
+          .offset_ms = line.Number("offset", int64_t{0}),
+          .pad_ms = line.Number("pad", int64_t{0})};
     }
     if (import.kind == wire::ImportKind::kPut) import.changes = frozen_records_;
     if (import.kind == wire::ImportKind::kSeal) {

@@ -91,6 +91,7 @@ void TimeCrossing::Convert(const wire::Change& change, std::optional<std::string
   if (before.expire_ms && sent.expire_ms == map.Inverse().Apply(*before.expire_ms)) {
     after.expire_ms = before.expire_ms;
   }
+  pad.AddTo(after);
   std::string value;
   exec::EncodeHead(after, &value);
   emit({.key = key, .value = value});

@@ -12,6 +12,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "pkg/exec/keyspace/expiry_hold.h"
+#include "pkg/exec/keyspace/expiry_pad.h"
 #include "pkg/exec/time_map.h"
 #include "pkg/wire/import.h"
 
@@ -24,8 +25,10 @@ inline constexpr int64_t kMaxWallSkewMs = 2500;
 // A value.
 struct TimeCrossing {
   exec::TimeMap map = {};
-  int64_t edge_ms = 0;  // the first group's keys have expired up to this time
+  int64_t edge_ms = 0;       // the first group's keys have expired up to this time
+  exec::ExpiryPad pad = {};  // for the heads among changes; it has the second group's times
 
+  bool identity() const { return map.identity() && pad.ms == 0; }
   TimeCrossing Back() const { return {map.Inverse(), map.ApplyToEdge(edge_ms)}; }
 
   exec::ExpiryHold Convert(exec::ExpiryHold hold) const;

@@ -43,6 +43,9 @@ struct Member {
   // After this many refusals, the op waits for its keys. A second try costs less than a round of
   // the few ops that were refused by chance.
   static constexpr uint32_t kAttemptsAtOnce = 2;
+  // After this many refusals of its runs, the op no longer waits until its groups agree on which
+  // keys have expired. With clocks that differ, it might wait for ever.
+  static constexpr uint32_t kRefusalsForExpiry = 2;
   // An op with more keys locks slots, because each read of a lender loads the list of locked keys.
   static constexpr size_t kMaxLockedKeys = 4000;
 
@@ -59,6 +62,7 @@ struct Member {
   uint32_t runs = 0;              // in which it has missed something
   int64_t steps = 0;              // of those runs together
   uint32_t restarts = 0;          // of rounds that could not get a slot that it had missed
+  uint32_t disagreements = 0;     // runs that were refused because their groups differed
   size_t max_company = SIZE_MAX;  // the most ops that its next round may have
   Clock::Duration patience = std::chrono::seconds(1);  // of its next round
   Clock::Duration not_before{};

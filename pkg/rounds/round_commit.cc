@@ -35,6 +35,10 @@ std::string_view LimitReached(const Member& member) {
   return member.runs >= Round::kMaxRuns ? kTooManyRunsReply : std::string_view();
 }
 
+bool HasWaitedForExpiry(const Member& member) {
+  return member.disagreements >= Member::kRefusalsForExpiry && !KDB_MUTANT(round_waits_for_ever);
+}
+
 void AddAllSlots(Member& member, routing::Router& router) {
   for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
     if (router.OwnerOf(slot) != 0) member.slots.set(slot);
@@ -80,6 +84,8 @@ void Round::SendRun() {
       .parcels = {parcels_.begin(), parcels_.end()}};
   if (missed_) run.claimant.id = 0;
   if (view.level >= kOrderLevel) run.proxy_level = kPatternLevel;
+  run.expires_in_order =
+      view.level >= wire::kExpiryOrderLevel && std::ranges::none_of(members_, HasWaitedForExpiry);
   if (locks_keys()) {
     run.keys = RequestFor(KeysOfHome());
     run.clients = NumberClients();

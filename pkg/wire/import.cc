@@ -7,6 +7,12 @@ namespace {
 
 constexpr uint8_t kImportVersion = 1;
 constexpr uint8_t kImportWithClock = 2;  // the version of an op that has one
+constexpr uint8_t kImportWithPad = 3;    // and whose clock has a pad
+
+uint8_t VersionOfImport(const Import& import) {
+  if (!import.clock) return kImportVersion;
+  return import.clock->pad_ms == 0 ? kImportWithClock : kImportWithPad;
+}
 
 absl::Status BadImport() { return absl::InvalidArgumentError("the import op is malformed"); }
 
@@ -15,7 +21,7 @@ absl::Status BadImport() { return absl::InvalidArgumentError("the import op is m
 std::string EncodeImport(const Import& import) {
   std::string out;
   out.reserve(64 + 2 * import.slots.size() + import.changes.size());
-  AppendLittle(out, import.clock ? kImportWithClock : kImportVersion);
+  AppendLittle(out, VersionOfImport(import));
   AppendLittle(out, static_cast<uint8_t>(import.kind));
   AppendLittle(out, import.move);
   const bool owns = import.kind == ImportKind::kOwn;
@@ -28,6 +34,7 @@ std::string EncodeImport(const Import& import) {
          {clock->right_from_ms, clock->offset_ms, clock->held_since_ms, import.expired_until_ms}) {
       AppendLittle(out, ms);
     }
+    if (clock->pad_ms != 0) AppendLittle(out, clock->pad_ms);
   }
   AppendLittle(out, static_cast<uint16_t>(import.slots.size()));
   for (uint16_t slot : import.slots) AppendLittle(out, slot);
@@ -52,9 +59,10 @@ absl::StatusOr<Import> DecodeImport(std::string_view bytes) {
   import.level = in.Little<uint32_t>();
   import.rev = in.Little<uint64_t>();
   import.log_time_ms = in.Little<int64_t>();
-  if (version == kImportWithClock) {
-    const SourceClock clock{in.Little<int64_t>(), in.Little<int64_t>(), in.Little<int64_t>()};
+  if (version == kImportWithClock || version == kImportWithPad) {
+    SourceClock clock{in.Little<int64_t>(), in.Little<int64_t>(), in.Little<int64_t>()};
     import.expired_until_ms = in.Little<int64_t>();
+    if (version == kImportWithPad) clock.pad_ms = in.Little<int64_t>();
     const bool fits = import.kind == ImportKind::kBegin || import.kind == ImportKind::kSeal;
     if (!fits || clock.right_from_ms < 0 || clock.held_since_ms < 0) return BadImport();
     import.clock = clock;
@@ -72,7 +80,7 @@ absl::StatusOr<Import> DecodeImport(std::string_view bytes) {
   }
   if (import.kind == ImportKind::kPut) import.changes = in.Bytes(in.rest().size());
   const bool known = import.kind >= ImportKind::kBegin && import.kind <= ImportKind::kOwn;
-  if (!in.done() || (version != kImportVersion && !import.clock) || !known) return BadImport();
+  if (!in.done() || version != VersionOfImport(import) || !known) return BadImport();
   return import;
 }
 

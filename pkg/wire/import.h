@@ -34,6 +34,8 @@ struct SourceClock {
   int64_t right_from_ms = 0;  // of the source's calendar; 0: its log time is right
   int64_t offset_ms = 0;      // the target's wall time is this far ahead of the source's
   int64_t held_since_ms = 0;  // the start of the source's hold on expiry; 0: it has none
+  // For kBegin from apply level 15: the target adds it to near expiry times, once converted.
+  int64_t pad_ms = 0;
 
   friend bool operator==(const SourceClock&, const SourceClock&) = default;
 };

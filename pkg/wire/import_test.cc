@@ -10,6 +10,7 @@ TEST(ImportTest, EachKindComesBackAndNoPrefixOfItDoes) {
       {.kind = ImportKind::kBegin, .move = 9, .attempt = 70, .level = 3, .slots = {1, 1023}},
       {.kind = ImportKind::kSeal, .move = 9, .slots = {4}, .counts = {{3, 2, 1}}},
       {.kind = ImportKind::kBegin, .move = 9, .slots = {4}, .clock = SourceClock{5, -6, 7}},
+      {.kind = ImportKind::kBegin, .move = 9, .slots = {4}, .clock = SourceClock{5, 0, 7, -8}},
       {.kind = ImportKind::kOwn,
        .move = 9,
        .rev = 77,

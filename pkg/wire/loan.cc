@@ -45,7 +45,7 @@ void Fields(auto& io, Is<LoanAnswer> auto& m) {
 }
 void Fields(auto& io, Is<Run> auto& m) {
   io(m.id, m.claimant, m.patience_ms, m.no_room, m.slots, m.parcels, m.barred);
-  io.Trailing(m.steps, m.proxy_level, m.keys, m.clients);
+  io.Trailing(m.steps, m.proxy_level, m.keys, m.clients, m.expires_in_order);
 }
 void Fields(auto& io, Is<RunAnswer> auto& m) {
   io(m.code, m.moved, m.misses, m.results, m.outcomes, m.busy);
@@ -69,6 +69,7 @@ constexpr uint64_t Largest() {
   }
 }
 
+bool IsEmpty(bool flag) { return !flag; }
 template <typename T>
 bool IsEmpty(const std::vector<T>& items) {
   return items.empty();

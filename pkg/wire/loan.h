@@ -24,6 +24,9 @@ inline constexpr std::string_view kRunCommand = "kdb.run";      // Run, then a B
 // Limits the commands and parcels of a run, and also its changes. Op-memory may be lower.
 inline constexpr size_t kMaxRunBytes = 32 << 20;
 
+// The first apply level that knows Run::expires_in_order.
+inline constexpr uint32_t kExpiryOrderLevel = 15;
+
 // Names one attempt of a round.
 struct LoanId {
   uint64_t home = 0;        // the group that runs it
@@ -158,7 +161,7 @@ enum class LoanCode : uint8_t {
   kMalformed = 4,  // also a parcel or an outcome with a wrong checksum or a damaged record
   kNeeds = 5,      // the run lacks records. The home holds its keys or slots for the next run
   kTooLarge = 6,   // the run's input or its changes pass the limit
-  kLevel = 7,      // a lender has another apply level than the home
+  kLevel = 7,      // the groups differ in their apply levels, or in what has expired
   kSkew = 8,       // a lender's time is too far from the home's
 };
 
@@ -202,6 +205,9 @@ struct Run {
   // With `keys`: a number for each op's client. After an op that is not executed, only the later
   // ops of that client get kFrozen.
   std::vector<uint32_t> clients = {};
+  // The run is refused with kLevel if an op would see a key that is due no later than one that it
+  // finds expired. It needs kExpiryOrderLevel.
+  bool expires_in_order = false;
 };
 
 struct Miss {

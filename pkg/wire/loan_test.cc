@@ -78,6 +78,9 @@ TEST(LoanMessageTest, RunsAndTheirAnswersKeepTheirBytes) {
 }
 
 TEST(LoanMessageTest, StepsFollowTheOtherFields) {
+  const std::string in_order = EncodeLoanMessage(wire::Run{.expires_in_order = true});
+  EXPECT_EQ(in_order, EncodeLoanMessage(wire::Run{}) + std::string("\0\0\0\0\x01", 5));
+  EXPECT_TRUE(DecodeLoanMessage<wire::Run>(in_order).value().expires_in_order);
   const std::string run = EncodeLoanMessage(wire::Run{.steps = {0, 300}});
   EXPECT_EQ(run, EncodeLoanMessage(wire::Run{}) + std::string("\x02\0\xac\x02", 4));
   EXPECT_EQ(DecodeLoanMessage<wire::Run>(run)->steps, (std::vector<int64_t>{0, 300}));

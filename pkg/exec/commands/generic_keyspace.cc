@@ -171,7 +171,7 @@ absl::StatusOr<bool> MatchingKeys(Call& call, Partition partition, std::string_v
     }
     if (PaysAsItWalks(call.env)) call.keys.work().Spend(kStepsPerKeyMatched);
     if (!PricedGlobMatch(call.keys.work(), call.args[1], key)) continue;
-    KDB_ASSIGN_OR_RETURN(bool live, call.keys.IsLive(it.value()));
+    KDB_ASSIGN_OR_RETURN(bool live, call.keys.IsLive(partition.slot, it.value()));
     if (!live) continue;
     if (!ReplyFits(call, key.size())) return false;
     call.reply.Bulk(key);

@@ -255,7 +255,7 @@ absl::StatusOr<bool> KeyExport::Add(std::string_view record_key, std::string_vie
                                     uint8_t database) {
   Head head;
   if (!DecodeHead(record_value, &head)) return BadHead(record_value);
-  if (Expired(env_, head)) return false;
+  if (Expired(env_, SlotOfRecord(record_key), head)) return false;
   const bool due = head.expire_ms.value_or(kNoExpiry) <= env_.now_ms ||
                    (head.fields.count > 0 && head.first_field_ms() <= env_.now_ms);
   if (due && env_.hold.Holds(env_.now_ms)) ++held_keys_;

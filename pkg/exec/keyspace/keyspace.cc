@@ -1,5 +1,6 @@
 #include "pkg/exec/keyspace/keyspace.h"
 
+#include "pkg/base/mutant.h"
 #include "pkg/base/status.h"
 #include "pkg/exec/keyspace/database.h"
 #include "pkg/exec/keyspace/expired_count.h"
@@ -38,17 +39,17 @@ absl::Status Keyspace::Load(std::string_view key, uint8_t database, Entry* entry
 
 absl::Status Keyspace::Find(std::string_view key, Entry* entry) const {
   KDB_RETURN_IF_ERROR(Load(key, env_.database, entry));
-  if (entry->found_ && Expired(entry->head_)) entry->found_ = false;
+  if (entry->found_ && Expired(*entry)) entry->found_ = false;
   return absl::OkStatus();
 }
 
 absl::Status Keyspace::FindForWrite(std::string_view key, uint8_t database, Entry* entry) {
   KDB_RETURN_IF_ERROR(Load(key, database, entry));
-  if (entry->found_ && Expired(entry->head_)) {
+  if (entry->found_ && Expired(*entry)) {
     Rev();
     Erase(*entry, entry->head_.rev);
     if (env_.outbox != nullptr) env_.outbox->NoteExpired(key);
-    if (entry->head_.expire_ms.value_or(kNoExpiry) <= HiddenUntil(env_)) {
+    if (entry->head_.expire_ms.value_or(kNoExpiry) <= HiddenUntil(env_, entry->partition_.slot)) {
       Tell(redis::kExpiredEvents, "expired", *entry);
     } else {
       Tell(redis::kHashEvents, "hexpired", *entry);
@@ -91,10 +92,10 @@ size_t Keyspace::RecordBytes(const Entry& entry) const {
   return head + StringChunks(env_, entry.partition_, entry.head_).record_bytes();
 }
 
-absl::StatusOr<bool> Keyspace::IsLive(std::string_view head_bytes) const {
+absl::StatusOr<bool> Keyspace::IsLive(shard::Slot slot, std::string_view head_bytes) const {
   Head head;
   if (!DecodeHead(head_bytes, &head)) return BadHead(head_bytes);
-  return !Expired(head);
+  return !exec::Expired(env_, slot, head);
 }
 
 uint64_t Keyspace::Rev() {
@@ -174,7 +175,9 @@ void Keyspace::TellStored(const Entry& entry, std::optional<int64_t> expire_ms) 
 
 void Keyspace::StoreString(Entry& entry, std::string_view value, std::optional<int64_t> expire_ms) {
   TellStored(entry, expire_ms);
-  if (expire_ms && IsPast(env_, *expire_ms)) {
+  // In a run, a live key's own expiry can lie before now_ms.
+  const bool keeps = entry.found_ && entry.head_.expire_ms == expire_ms;
+  if (expire_ms && (!keeps || KDB_MUTANT(write_expires_live_key)) && IsPast(env_, *expire_ms)) {
     Tell(redis::kExpiredEvents, "expired", entry);
     // NOLOOP expects a notice for every successful SET.
     entry.found_ ? Erase(entry, Rev()) : InvalidateCaches(env_, entry.user_key_);
@@ -255,7 +258,7 @@ absl::StatusOr<Keyspace::Evicted> Keyspace::Evict(std::string_view key, KeySizer
   KDB_RETURN_IF_ERROR(Load(key, database, &entry));
   if (!entry.found_) return Evicted();
   KDB_ASSIGN_OR_RETURN(const KeySize size, sizer.SizeOf(key, entry.record_));
-  if (Expired(entry.head_)) {
+  if (Expired(entry)) {
     KDB_RETURN_IF_ERROR(FindForWrite(key, database, &entry));
     return Evicted{.bytes = size.bytes};
   }

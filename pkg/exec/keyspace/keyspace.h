@@ -13,6 +13,7 @@
 #include "pkg/base/status.h"
 #include "pkg/exec/executor.h"
 #include "pkg/exec/keyspace/encoding.h"
+#include "pkg/exec/keyspace/group_times.h"
 #include "pkg/exec/work.h"
 
 namespace kdb::exec {
@@ -51,6 +52,17 @@ inline int64_t HiddenUntil(const Environment& env) {
   return std::min(env.hold.ExpiredUntil(env.now_ms), env.hide_until_ms);
 }
 
+// Returns null unless the command runs on the keys of several groups, each with its own time.
+inline const GroupTimes* GroupTimesOf(const Environment& env) {
+  return env.borrowing == nullptr ? nullptr : env.borrowing->times;
+}
+
+// The same as above for one slot, whose group may not have reached now_ms.
+inline int64_t HiddenUntil(const Environment& env, shard::Slot slot) {
+  const GroupTimes* times = GroupTimesOf(env);
+  return times == nullptr ? HiddenUntil(env) : std::min(HiddenUntil(env), times->TimeOf(slot));
+}
+
 // Whether a write with this expiry time deletes its key or field. During a hold none does.
 inline bool IsPast(const Environment& env, int64_t expire_ms) {
   if (expire_ms > env.now_ms || env.hold.Holds(env.now_ms)) return false;
@@ -67,9 +79,14 @@ inline std::optional<int64_t> TimeToStore(const Environment& env, std::optional<
   return ms && env.hold.Holds(env.now_ms) ? std::max(*ms, env.hold.start_ms + 1) : ms;
 }
 
-// Whether this expiry time has come; notes it in `env` when it has.
-inline bool Expired(const Environment& env, int64_t expire_ms) {
-  if (expire_ms > HiddenUntil(env)) return false;
+// Whether this expiry time has come in the slot. It notes the answer in `env`.
+inline bool Expired(const Environment& env, shard::Slot slot, int64_t expire_ms) {
+  if (expire_ms > HiddenUntil(env, slot)) {
+    if (GroupTimesOf(env) != nullptr) {
+      env.borrowing->earliest_shown_ms = std::min(env.borrowing->earliest_shown_ms, expire_ms);
+    }
+    return false;
+  }
   if (env.newest_hidden_ms != nullptr) {
     *env.newest_hidden_ms = std::max(*env.newest_hidden_ms, expire_ms);
   }
@@ -77,9 +94,9 @@ inline bool Expired(const Environment& env, int64_t expire_ms) {
 }
 
 // A key ends at its own expiry time, and a hash also with its last field.
-inline bool Expired(const Environment& env, const Head& head) {
-  return (head.expire_ms && Expired(env, *head.expire_ms)) ||
-         (head.fields.all && Expired(env, head.last_field_ms()));
+inline bool Expired(const Environment& env, shard::Slot slot, const Head& head) {
+  return (head.expire_ms && Expired(env, slot, *head.expire_ms)) ||
+         (head.fields.all && Expired(env, slot, head.last_field_ms()));
 }
 
 // Whether changes of the key's pages must wait for a copy.
@@ -122,10 +139,10 @@ class Keyspace {
   size_t RecordBytes(const Entry& entry) const;
 
   // Whether the key of a head, given by its bytes, is there: its time has not come.
-  absl::StatusOr<bool> IsLive(std::string_view head_bytes) const;
+  absl::StatusOr<bool> IsLive(shard::Slot slot, std::string_view head_bytes) const;
 
-  // Creates or replaces the key of `entry`, which is as FindForWrite left it. With an expiry that
-  // has passed the key is gone instead. `value` must not point into `entry`. The entry must be
+  // Creates or replaces the key of `entry`, which is as FindForWrite left it. With a new expiry
+  // that has passed the key is gone instead. `value` must not point into `entry`. The entry must be
   // looked up again before further use.
   void StoreString(Entry& entry, std::string_view value, std::optional<int64_t> expire_ms);
   // The same, but the key keeps its expiry, and subscribers hear of no new one.
@@ -194,6 +211,9 @@ class Keyspace {
   // The payload that `from` would have in partition `to`.
   absl::StatusOr<std::string_view> PayloadIn(Partition to, Entry& from);
   absl::Status Transfer(Entry& from, Entry& to);
+  // Returns the head of `from` with the times that it must have in the group of `to`. It may delete
+  // expired fields, and look `from` up again.
+  absl::StatusOr<Head> CarriedHead(Entry& from, const Entry& to);
   // Rewrites the head with this mark. Clients notice no change, not even with WATCH.
   void SetMark(const Entry& entry, const CopyMark& mark);
   // Replaces the entry's value, whatever its type. The new one has the type and times of `model`.
@@ -202,7 +222,9 @@ class Keyspace {
   void DropValue(const Entry& entry);
   void Signal(const Entry& entry, Type type);
   void WriteHead(const Entry& entry, const Head& head);
-  bool Expired(const Head& head) const { return exec::Expired(env_, head); }
+  bool Expired(const Entry& entry) const {
+    return exec::Expired(env_, entry.partition_.slot, entry.head_);
+  }
   // Makes `value` that of `head`, which replaces the entry's: in it, or apart.
   void Place(const Entry& entry, std::string_view value, Head* head);
   void MoveExpiry(const Entry& entry, std::optional<int64_t> to);

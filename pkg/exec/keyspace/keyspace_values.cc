@@ -1,5 +1,7 @@
 // Keyspace opens and saves collections, and gives values of any type to other keys.
+#include "pkg/base/mutant.h"
 #include "pkg/exec/keyspace/expired_count.h"
+#include "pkg/exec/keyspace/expiry_pad.h"
 #include "pkg/exec/keyspace/keyspace.h"
 #include "pkg/exec/keyspace/tree_copy.h"
 #include "pkg/exec/outbox.h"
@@ -131,21 +133,42 @@ absl::StatusOr<std::string_view> Keyspace::PayloadIn(Partition to, Entry& from) 
   return from.value_;
 }
 
+// The pad, or a receiver that lags, would bring hidden fields back. So they are deleted first.
+absl::StatusOr<Head> Keyspace::CarriedHead(Entry& from, const Entry& to) {
+  const GroupTimes* times = GroupTimesOf(env_);
+  const Partition source = from.partition_;
+  const std::optional<int64_t> lead_ms =
+      times == nullptr ? std::nullopt : times->MostLeadMs(source.slot, to.partition_.slot);
+  if (!lead_ms) return from.head_;
+  if (from.head_.fields.count > 0 && !KDB_MUTANT(hidden_fields_are_carried) &&
+      exec::Expired(env_, source.slot, from.head_.first_field_ms())) {
+    if (IsBeingCopied(env_, from.head_)) throw Interruption{Interruption::Cause::kCopy};
+    KDB_RETURN_IF_ERROR(
+        DeleteExpiredFields(from.user_key_, source.database, SIZE_MAX, SIZE_MAX).status());
+    KDB_RETURN_IF_ERROR(Load(from.user_key_, source.database, &from));
+  }
+  Head head = from.head_;
+  ExpiryPad{.ms = *lead_ms, .now_ms = env_.now_ms}.AddTo(head);
+  return head;
+}
+
 absl::Status Keyspace::Copy(Entry& from, Entry& to) {
+  KDB_ASSIGN_OR_RETURN(const Head head, CarriedHead(from, to));
   KDB_ASSIGN_OR_RETURN(const std::string_view payload, PayloadIn(to.partition_, from));
-  TellStored(to, from.head_.expire_ms);
-  Store(to, payload, from.head_);
+  TellStored(to, head.expire_ms);
+  Store(to, payload, head);
   return absl::OkStatus();
 }
 
 absl::Status Keyspace::Transfer(Entry& from, Entry& to) {
+  KDB_ASSIGN_OR_RETURN(const Head head, CarriedHead(from, to));
   std::string_view payload;
   if (!from.is_string() && from.partition_ == to.partition_) {
     payload = std::exchange(from.head_.payload, {});
   } else {
     KDB_ASSIGN_OR_RETURN(payload, PayloadIn(to.partition_, from));
   }
-  Store(to, payload, from.head_);
+  Store(to, payload, head);
   Erase(from, Rev());
   return absl::OkStatus();
 }

@@ -89,7 +89,7 @@ class SlotSource {
   absl::StatusOr<size_t> Add(const storage::Iterator& it) {
     Head head;
     if (!DecodeHead(it.value(), &head)) return BadHead(it.value());
-    if (head.type != Type::kString || Expired(env_, head)) return it.value().size();
+    if (head.type != Type::kString || Expired(env_, slot_, head)) return it.value().size();
     Item& item = items_.emplace_back();
     item.key = it.key().substr(kKeyPrefixBytes);
     item.kept = !scan_.keys_only && !head.apart() && head.length() <= kKeptValueBytes;

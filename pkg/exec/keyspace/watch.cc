@@ -20,14 +20,16 @@ struct Seen {
 
 absl::StatusOr<Seen> Look(const Environment& env, std::string_view key, uint8_t database) {
   std::string record_key, record;
-  HeadKey(PartitionOf(key, database), key, &record_key);
+  const Partition partition = PartitionOf(key, database);
+  HeadKey(partition, key, &record_key);
   KDB_ASSIGN_OR_RETURN(bool found, env.reader.Get(record_key, &record));
   if (!found) return Seen{};
   Head head;
   if (!DecodeHead(record, &head)) return BadHead(record);
-  return Seen{.live = !Expired(env, head),
-              .hides_fields = head.fields.count > 0 && Expired(env, head.first_field_ms()),
-              .rev = head.rev};
+  return Seen{
+      .live = !Expired(env, partition.slot, head),
+      .hides_fields = head.fields.count > 0 && Expired(env, partition.slot, head.first_field_ms()),
+      .rev = head.rev};
 }
 
 // Readers of a snapshot have no counter of their own: it is the snapshot's.

@@ -45,6 +45,8 @@ class Collection {
  protected:
   Collection(Work& work, Type type) : work_(work), tree_(work), type_(type) {}
 
+  shard::Slot slot() const { return entry_.partition().slot; }
+
   Work& work_;
   Tree tree_;
   uint64_t deleted_expired_ = 0;  // expired fields that a write has deleted

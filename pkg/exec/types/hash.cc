@@ -53,15 +53,23 @@ std::string FieldTimeKey(int64_t expire_ms, std::string_view order_key = {}) {
 void Hash::OpenFields(const FieldTimes& times) {
   if (times.count > tree_.size() / 2) FailForFieldIndex();
   times_ = times;
+  const Environment& env = work_.env();
   const int64_t until =
-      std::min(time_map_.Inverse().ApplyToEdge(HiddenUntil(work_.env())), INT64_MAX - 1);
-  if (times_.first_ms > until) return;
+      std::min(time_map_.Inverse().ApplyToEdge(HiddenUntil(env, slot())), INT64_MAX - 1);
+  // A run compares the first field that it shows with what it hides in other groups.
+  const bool notes_shown = GroupTimesOf(env) != nullptr;
+  if (times_.first_ms > until) {
+    if (notes_shown) Expired(env, slot(), time_map_.Apply(times_.first_ms));
+    return;
+  }
   const uint64_t end = tree_.LowerBound(FieldTimeKey(until + 1));
   if (end <= rank_count()) FailForFieldIndex();
   expired_ = end - rank_count();
   newest_expired_ms_ = time_map_.Apply(TimeAt(expired_ - 1));
   // A write may delete hidden fields without a look at them, and a lender may hold their expiry.
-  if (work_.env().borrowing != nullptr) Expired(work_.env(), newest_expired_ms_);
+  if (env.borrowing != nullptr) Expired(env, slot(), newest_expired_ms_);
+  if (notes_shown && expired_ < times_.count)
+    Expired(env, slot(), time_map_.Apply(TimeAt(expired_)));
 }
 
 FieldTimes Hash::field_times() const {
@@ -72,14 +80,14 @@ FieldTimes Hash::field_times() const {
 
 // The count depends on every hidden field, so the newest one is noted.
 uint64_t Hash::size() const {
-  return expired_ > 0 && Expired(work_.env(), newest_expired_ms_) ? rank_count() - expired_
-                                                                  : rank_count();
+  return expired_ > 0 && Expired(work_.env(), slot(), newest_expired_ms_) ? rank_count() - expired_
+                                                                          : rank_count();
 }
 
 bool Hash::IsHidden(uint64_t rank) {
   if (expired_ == 0) return false;
   const std::optional<int64_t> expire_ms = ExpiryAt(rank);
-  return expire_ms && Expired(work_.env(), *expire_ms);
+  return expire_ms && Expired(work_.env(), slot(), *expire_ms);
 }
 
 uint64_t Hash::RankOfVisible(uint64_t index) {

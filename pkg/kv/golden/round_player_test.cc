@@ -54,6 +54,7 @@ void RoundPlayer::Begin(const Line& line, const std::vector<wire::Op>& ops,
   if (line.Has("peers_ahead")) {
     Peers().PutAhead(log_.now_ms, line.Number("peers_ahead", int64_t{0}));
   }
+  Peers().skew_ms = line.Number("peers_skew", Peers().skew_ms);
   const uint64_t home = line.Number("home", kTestGid);
   const wire::LoanId id{home, Peers().LogTimeOf(home, log_.now_ms + kRoundMs), 1, log_.Last()};
   round.emplace(id, ops, LoanPeers::Owner,
@@ -61,6 +62,7 @@ void RoundPlayer::Begin(const Line& line, const std::vector<wire::Op>& ops,
   wire::Run& run = round->run;
   run.claimant = ClaimantOf(line, {id.low, id.deadline_ms});
   run.no_room = line.Has("full");
+  run.expires_in_order = line.Has("in_order");
   if (line.Has("home_level")) round->home_level = line.Number("home_level", uint32_t{0});
   if (line.Has("proxy_level")) run.proxy_level = line.Number("proxy_level", uint32_t{0});
   if (line.Has("steps")) run.steps.assign(ops.size(), line.Number("steps", int64_t{0}));

@@ -91,8 +91,10 @@ class LoanPeers {
     }
   }
   int64_t LogTimeOf(uint64_t gid, int64_t now_ms) const {
-    return gid == kTestGid ? now_ms : home_.calendar.LogOf(now_ms);
+    return gid == kTestGid ? now_ms : home_.calendar.LogOf(now_ms + skew_ms);
   }
+
+  int64_t skew_ms = 0;  // the clocks of both are this far ahead
 
  private:
   LoanGroup lender_;

@@ -88,7 +88,8 @@ absl::Status NoteDeletedHeads(const std::vector<wire::Change>& changes, const Sl
 }  // namespace
 
 // Versions and generations come from rev, so it must not repeat a value that the records have. A
-// key that the home has hidden as expired must not come back, so log time follows, too.
+// key that the home has hidden as expired must not come back, so log time follows, too. From
+// kOwnTimeLevel on, a home sends a time that this group has reached.
 absl::StatusOr<bool> StoreOutcome(const wire::Outcome& outcome, const Loan& loan, GroupState& state,
                                   storage::Overlay& writer) {
   storage::SystemRecord& system = state.system;

@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "absl/container/flat_hash_set.h"
-#include "absl/functional/function_ref.h"
 #include "pkg/base/mutant.h"
 #include "pkg/base/random.h"
 #include "pkg/base/status.h"
@@ -20,6 +19,7 @@
 #include "pkg/exec/scripting/script_time.h"
 #include "pkg/kv/growth.h"
 #include "pkg/kv/loans/borrowed_reader.h"
+#include "pkg/kv/loans/change_visitor.h"
 #include "pkg/kv/loans/home_locks.h"
 #include "pkg/kv/loans/lender_times.h"
 #include "pkg/kv/loans/records.h"
@@ -33,34 +33,6 @@ using wire::LoanCode;
 std::string RunAnswerOf(LoanCode code) {
   return wire::EncodeLoanMessage(wire::RunAnswer{.code = code});
 }
-
-// Shows an overlay's changes to a function. `is_new`: the records below the overlay lack the key.
-class ChangeVisitor final : public storage::WriteBatch {
- public:
-  using Visit = absl::FunctionRef<void(const wire::Change& change, bool is_new)>;
-  static void ForEach(const storage::Overlay& overlay, Visit visit) {
-    ChangeVisitor visitor(visit);
-    overlay.AddTo(visitor);
-  }
-
-  void Put(std::string_view key, std::string_view value) override {
-    visit_({.key = key, .value = value}, false);
-  }
-  void Insert(std::string_view key, std::string_view value) override {
-    visit_({.key = key, .value = value}, true);
-  }
-  void Delete(std::string_view key) override { visit_({wire::Change::Kind::kDelete, key}, false); }
-  void DeleteRange(std::string_view begin, std::string_view end) override {
-    visit_({wire::Change::Kind::kDeleteRange, begin, end}, false);
-  }
-  void Clear() override {}
-  size_t bytes() const override { return 0; }
-  size_t count() const override { return 0; }
-
- private:
-  explicit ChangeVisitor(Visit visit) : visit_(visit) {}
-  Visit visit_;
-};
 
 bool UsesUnnamedKeys(const wire::Op& op, uint32_t level) {
   return std::ranges::any_of(op.commands, [level](const wire::CommandArgs& args) {
@@ -99,8 +71,6 @@ class RunExecutor {
   bool IsLentBy(uint64_t lender, shard::Slot slot) const {
     return borrowed_[slot] && borrowed_[slot]->lender == lender;
   }
-  exec::ExpiryHold SharedHoldAt(int64_t now_ms) const;
-  bool HidesHeldKey(int64_t newest_hidden_ms, int64_t now_ms) const;
   exec::Environment EnvironmentOfOps(exec::Borrowing* borrowing, int64_t* newest_hidden_ms);
   absl::Status RunOps(wire::Batch& batch, wire::BatchReplyBuilder& results);
   int64_t TimeOfOps() const;
@@ -125,14 +95,9 @@ class RunExecutor {
   Slots slots_ = state_.slots;
   exec::ExpiryBounds expiries_;
   uint64_t rev_ = state_.system.rev;
-  int64_t now_ms_ = state_.system.log_time_ms;
-  LenderTimes times_{now_ms_, entry_.calendar, run_.patience_ms};
-  int64_t last_lend_ms_ = 0;  // of the lenders that share the log time
+  LenderTimes times_{state_.system.log_time_ms, entry_, run_};
   size_t published_bytes_ = 0;
-  // The holds on expiry of the home and of each loan. They differ only while a change of them is
-  // under way, or after it has failed.
-  std::vector<exec::ExpiryHold> expiry_holds_;
-  bool hid_held_key_ = false;
+  bool expiry_differs_ = false;  // between the groups, in a way that keeps the run from committing
   std::vector<int64_t> steps_ = run_.steps;  // for the answer
 
   std::array<std::optional<Borrowed>, shard::kSlots> borrowed_;
@@ -157,7 +122,8 @@ absl::StatusOr<std::string> RunExecutor::Execute(wire::Batch& batch) {
   if (!script_times_us_.empty()) {
     KDB_ASSIGN_OR_RETURN(script_time_us, exec::ReadScriptTime(overlay_));
   }
-  if (!needs && status.ok()) code = hid_held_key_ ? LoanCode::kLevel : SortChanges(script_time_us);
+  if (!needs && status.ok())
+    code = expiry_differs_ ? LoanCode::kLevel : SortChanges(script_time_us);
   if (!needs && code == LoanCode::kDone) return Commit(results.Finish());
   parts_.outbox.Rewind(KDB_MUTANT(needs_publishes) ? parts_.outbox.size() : messages);
   return needs ? Hold() : RunAnswerOf(code);
@@ -169,9 +135,7 @@ LoanCode RunExecutor::TakeParcels() {
   }
   if (by_keys()) reader_.BorrowOnlyKeys();
   slots_.Serve(~state_.slots.ownership().frozen | locks_.hold().AffectedSlots());
-  times_.Join(TimeOfOps(), entry_.hold, run_.parcels, reader_);
-  expiry_holds_ = times_.Holds();
-  expiry_holds_.push_back(entry_.hold);
+  times_.Join(TimeOfOps(), reader_);
   return LoanCode::kDone;
 }
 
@@ -229,13 +193,8 @@ bool RunExecutor::TakeListing(uint64_t lender, const wire::Listing& listing) {
 LoanCode RunExecutor::TakeLoan(const wire::Parcel& parcel) {
   const uint32_t level = state_.system.apply_level;
   if (parcel.level < RecordLevel(level) || parcel.level > level) return LoanCode::kLevel;
-  const LenderTimes::Fit fit = times_.AddLend(parcel);
-  if (fit == LenderTimes::Fit::kSkewed) return LoanCode::kSkew;
+  if (!times_.AddLend(parcel)) return LoanCode::kSkew;
   rev_ = std::max(rev_, KDB_MUTANT(run_keeps_rev) ? 0 : parcel.rev);
-  if (fit == LenderTimes::Fit::kShared) {
-    now_ms_ = std::max(now_ms_, parcel.log_time_ms);
-    last_lend_ms_ = std::max(last_lend_ms_, parcel.log_time_ms);
-  }
   for (const wire::SlotTotals& totals : parcel.slots) {
     if (totals.slot >= shard::kSlots || held_[totals.slot]) return LoanCode::kMalformed;
     borrowed_[totals.slot] = Borrowed{parcel.lender, totals};
@@ -247,23 +206,6 @@ LoanCode RunExecutor::TakeLoan(const wire::Parcel& parcel) {
   if (parcel.generations > parcel.rev) return LoanCode::kMalformed;
   if (parcel.generations) reserves_[parcel.lender] = {parcel.rev, *parcel.generations};
   return LoanCode::kDone;
-}
-
-// The ops see no key that one of the groups would hide, because no hidden key may come back.
-exec::ExpiryHold RunExecutor::SharedHoldAt(int64_t now_ms) const {
-  exec::ExpiryHold shared = entry_.hold;
-  for (const exec::ExpiryHold& hold : expiry_holds_) {
-    if (!hold.Holds(now_ms)) return {};
-    shared.start_ms = std::max(shared.start_ms, hold.start_ms);
-  }
-  return shared;
-}
-
-// Such a run must not commit: the key may belong to the group that holds it.
-bool RunExecutor::HidesHeldKey(int64_t newest_hidden_ms, int64_t now_ms) const {
-  return std::ranges::any_of(expiry_holds_, [&](const exec::ExpiryHold& hold) {
-    return newest_hidden_ms > hold.ExpiredUntil(now_ms);
-  });
 }
 
 exec::Environment RunExecutor::EnvironmentOfOps(exec::Borrowing* borrowing,
@@ -279,7 +221,7 @@ exec::Environment RunExecutor::EnvironmentOfOps(exec::Borrowing* borrowing,
           .counts = slots_,
           .limits = parts_.rules.limits,
           .max_op_bytes = entry_.max_op_bytes,
-          .now_ms = now_ms_,
+          .now_ms = times_.latest_ms(),
           .calendar = entry_.calendar,
           .rev = &rev_,
           .level = entry_.level,
@@ -304,6 +246,7 @@ absl::Status RunExecutor::RunOps(wire::Batch& batch, wire::BatchReplyBuilder& re
   if (run_.proxy_level >= kPatternLevel && entry_.level >= kPatternLevel) reader_.AllowPatterns();
   auto new_generation = [this](shard::Slot slot) { return NewGeneration(slot); };
   if (by_keys()) borrowing.new_generation.emplace(new_generation);
+  if (times_.keeps_times()) borrowing.times = &times_;
   int64_t newest_hidden_ms = 0;
   exec::Environment env = EnvironmentOfOps(&borrowing, &newest_hidden_ms);
   RefusedSlots refused;
@@ -314,7 +257,7 @@ absl::Status RunExecutor::RunOps(wire::Batch& batch, wire::BatchReplyBuilder& re
   runner.AllowBorrowing();
   if (by_keys()) runner.AllowThrottling();
   absl::flat_hash_set<uint32_t> waiting_clients;
-  results.Start(0, 0, now_ms_);
+  results.Start(0, 0, times_.home_ms());
   for (size_t i = 0; i < batch.ops.size(); ++i) {
     const bool spent = entry_.usage.steps >= parts_.rules.batch_budget_steps ||
                        results.bytes() + exec::BatchBytes(env) >= parts_.rules.batch_budget_bytes;
@@ -332,10 +275,12 @@ absl::Status RunExecutor::RunOps(wire::Batch& batch, wire::BatchReplyBuilder& re
     op.resume = op.bounded_reply = false;
     reader_.BeginOp(i);
     op.no_room = LacksRoom(op);
-    const bool late = op.not_after_ms != 0 && op.not_after_ms < now_ms_;
-    env.now_ms = late ? now_ms_ : TimeOfOps();
-    env.hold = SharedHoldAt(env.now_ms);
+    const bool late = op.not_after_ms != 0 && op.not_after_ms < times_.home_ms();
+    env.now_ms = late ? times_.latest_ms() : TimeOfOps();
+    if (!late && op.not_after_ms != 0) op.not_after_ms = std::max(op.not_after_ms, env.now_ms);
+    env.hold = times_.SharedHoldAt(env.now_ms);
     newest_hidden_ms = INT64_MIN;
+    borrowing.earliest_shown_ms = INT64_MAX;
     borrowing.random_seed = Random(run_.id.low + i).Next();
     const int64_t max_steps = parts_.scripts.max_steps();
     const int64_t used = steps_.empty() ? 0 : std::min(steps_[i], max_steps);
@@ -346,7 +291,10 @@ absl::Status RunExecutor::RunOps(wire::Batch& batch, wire::BatchReplyBuilder& re
     const bool stopped =
         env.usage.steps > max_steps && (runner.stop().undoes() || reader_.missed());
     if (!steps_.empty()) steps_[i] = stopped ? wire::kOutOfSteps : env.usage.steps;
-    hid_held_key_ |= HidesHeldKey(newest_hidden_ms, env.now_ms);
+    // A hidden key may belong to the group that holds it.
+    expiry_differs_ |= times_.HidesHeldKey(newest_hidden_ms, env.now_ms);
+    expiry_differs_ |= run_.expires_in_order && borrowing.earliest_shown_ms <= newest_hidden_ms &&
+                       !KDB_MUTANT(run_splits_equal_times);
     KDB_RETURN_IF_ERROR(status);
   }
   published_bytes_ = env.usage.published_bytes;
@@ -355,10 +303,10 @@ absl::Status RunExecutor::RunOps(wire::Batch& batch, wire::BatchReplyBuilder& re
 
 // A script that makes keys from TIME or a new stream id misses other keys in every run. So a run
 // keeps the time of the attempt's first run if no client can have used its slots since then.
-// An op's deadline still counts in log time.
+// An op's deadline still counts in the home's log time.
 int64_t RunExecutor::TimeOfOps() const {
-  if (locks_.named_slots() != held_ || locks_.hold().slots != held_) return now_ms_;
-  return std::max(locks_.hold().since_ms, last_lend_ms_);
+  if (locks_.named_slots() != held_ || locks_.hold().slots != held_) return times_.latest_ms();
+  return std::max(locks_.hold().since_ms, times_.last_lend_ms());
 }
 
 bool RunExecutor::LacksRoom(const wire::Op& op) const {
@@ -388,8 +336,9 @@ std::string RunExecutor::Hold() {
 // A script here must read a later TIME than those that have used the borrowed keys before.
 absl::Status RunExecutor::AdoptScriptTimes() {
   if (KDB_MUTANT(run_drops_script_time)) return absl::OkStatus();
+  const int64_t wall_ms = entry_.calendar.WallOf(times_.latest_ms());
   for (const auto& [lender, time_us] : script_times_us_) {
-    KDB_RETURN_IF_ERROR(exec::AdoptScriptTime(time_us, entry_.calendar.WallOf(now_ms_), overlay_));
+    KDB_RETURN_IF_ERROR(exec::AdoptScriptTime(time_us, wall_ms, overlay_));
   }
   return absl::OkStatus();
 }
@@ -417,7 +366,7 @@ LoanCode RunExecutor::SortChanges(int64_t script_time_us) {
     const std::string records = changes[lender].Finish();
     wire::Outcome outcome{.id = run_.id,
                           .rev = rev_,
-                          .log_time_ms = times_.TimeOfOutcome(lender, now_ms_),
+                          .log_time_ms = times_.TimeOfOutcome(lender),
                           .changes = records};
     if (script_time_us > 0 && script_times_us_.contains(lender)) {
       outcome.script_time_us = script_time_us;
@@ -458,13 +407,14 @@ std::string RunExecutor::Commit(std::string_view results) {
   KeepOwnChanges();
   overlay_.Clear();
   state_.system.rev = rev_;
-  state_.system.log_time_ms = now_ms_;
+  state_.system.log_time_ms =
+      KDB_MUTANT(run_lifts_log_time) ? times_.latest_ms() : times_.home_ms();
   entry_.usage.published_bytes += published_bytes_;
   wire::RunAnswer answer{.results = results, .steps = steps_};
   for (const auto& [lender, outcome] : outcomes_) answer.outcomes.push_back({lender, outcome});
   state_.ledger.EndLoan(run_.id, parts_.overlay);
   if (!answer.outcomes.empty()) {
-    state_.ledger.Decide(run_.id, answer.outcomes, now_ms_, parts_.overlay);
+    state_.ledger.Decide(run_.id, answer.outcomes, times_.home_ms(), parts_.overlay);
   }
   return wire::EncodeLoanMessage(answer);
 }
@@ -473,6 +423,7 @@ std::string RunExecutor::Commit(std::string_view results) {
 bool IsWellFormed(const wire::Run& run, size_t ops, uint32_t level) {
   if (run.proxy_level && level < kOrderLevel) return false;
   if (!run.steps.empty() && (level < kGuardLevel || run.steps.size() != ops)) return false;
+  if (run.expires_in_order && level < wire::kExpiryOrderLevel) return false;
   if (!run.keys) return run.clients.empty();
   return level >= kKeyLockLevel && run.clients.size() == ops;
 }

@@ -236,7 +236,7 @@ TEST_F(RunTest, WatchSeesWhatLendersAndRoundsHaveChanged) {
   EXPECT_EQ(home_.Read("GET {h}n"), "$1\r\n2\r\n");
 }
 
-TEST_F(RunTest, ARunLiftsRevAndLogTime) {
+TEST_F(RunTest, ARunLiftsRevButNoLogTime) {
   for (int i = 0; i < 20; ++i) a_.Run("INCR {a}n");
   a_.Run("SET {a}k v PX 400");
   const uint64_t rev = a_.stats().rev;
@@ -244,7 +244,7 @@ TEST_F(RunTest, ARunLiftsRevAndLogTime) {
   EXPECT_EQ(Across(TransactionOp({"EXISTS {a}k", "INCR {b}n"})), "*2\r\n:0\r\n:1\r\n");
   for (LoanGroup* group : {&a_, &b_, &home_}) {
     EXPECT_GT(group->stats().rev, rev);
-    EXPECT_EQ(group->stats().log_time_ms, kNoon + 500);
+    EXPECT_EQ(group->stats().log_time_ms, group->log.now_ms);
   }
 }
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "pkg/base/apply_levels.h"
 #include "pkg/base/mutant.h"
 #include "pkg/base/status.h"
 #include "pkg/exec/keyspace/deletion_notes.h"
@@ -64,6 +65,11 @@ bool IsShared(const wire::Change& change, uint32_t level) {
   return false;
 }
 
+uint32_t LevelOfClock(const wire::Import& import) {
+  if (!import.clock) return kFirstLevel;
+  return import.clock->pad_ms == 0 ? kClockLevel : kOwnTimeLevel;
+}
+
 bool IsInside(const wire::Change& change, const exec::SlotSet& slots) {
   if (change.key.size() < sizeof(shard::Slot)) return false;
   const shard::Slot slot = exec::SlotOfRecord(change.key);
@@ -94,7 +100,7 @@ absl::Status Importer::Run(const redis::Command& command, std::string_view argum
   const absl::StatusOr<wire::Import> import = wire::DecodeImport(argument);
   const bool fits = import.ok() &&
                     (import->kind == wire::ImportKind::kOwn) == (&command == &redis::kKdbOwn) &&
-                    (!import->clock || env_.level >= kClockLevel);
+                    env_.level >= LevelOfClock(*import);
   if (const std::string error = fits ? Judge(*import) : std::string(kMalformedImport);
       !error.empty()) {
     reply.Error(error);
@@ -171,6 +177,7 @@ absl::StatusOr<bool> Importer::Put(const wire::Import& import) {
   if (!changes.ok() || named.none() || !std::all_of(changes->begin(), changes->end(), allowed)) {
     return false;
   }
+  if (times_) times_->crossing.pad.now_ms = std::max(times_->crossing.pad.now_ms, env_.now_ms);
   for (const wire::Change& change : *changes) {
     if (exec::SlotOfRecord(change.key) == shard::kSystemSlot) {
       KDB_RETURN_IF_ERROR(PutShared(change, named));
@@ -183,7 +190,7 @@ absl::StatusOr<bool> Importer::Put(const wire::Import& import) {
 
 absl::Status Importer::PutRecord(const wire::Change& change) {
   auto write = [this](const wire::Change& each) { WriteImported(each, *env_.writer); };
-  if (!times_ || times_->crossing.map.identity()) {
+  if (!times_ || times_->crossing.identity()) {
     write(change);
     return absl::OkStatus();
   }
@@ -250,7 +257,7 @@ void Importer::Seal(const wire::Import& import) {
 
 // Versions and generations come from rev, so it must not repeat a value that the records have. A
 // key that the source has hidden as expired must not come back, so log time and a hold's start
-// follow, too.
+// follow, too. From kOwnTimeLevel on, a move has waited for that time, so only restores lift it.
 absl::Status Importer::Own(const wire::Import& import) {
   for (shard::Slot slot : import.slots) {
     SlotRecord record = slots_.record(slot);

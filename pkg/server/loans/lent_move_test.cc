@@ -24,7 +24,7 @@ class LentMoveTest : public AbandonedRoundTest {
   double GivenUp() { return Counted("kdb_move_attempts_given_up_total"); }
 };
 
-TEST_F(LentMoveTest, AReturnToAFrozenSlotReachesTheTargetWithItsCountsRevAndLogTime) {
+TEST_F(LentMoveTest, AReturnToAFrozenSlotReachesTheTargetWithItsCountsAndRevButNotTheHomesTime) {
   for (int i = 0; i < 100; ++i) group(2).Run({"SET", "b", "old"});
   group(2).clock.JumpWall(800);
   Attempt attempt = Begin(2);
@@ -40,7 +40,7 @@ TEST_F(LentMoveTest, AReturnToAFrozenSlotReachesTheTargetWithItsCountsRevAndLogT
   const kv::ShardStats home = group(2).state().stats();
   const kv::ShardStats target = group(3).state().stats();
   EXPECT_GE(target.rev, home.rev);
-  EXPECT_GE(target.log_time_ms, home.log_time_ms);
+  EXPECT_LE(target.log_time_ms, group(3).LogNowMs());
   EXPECT_EQ(target.keys, 3);
   EXPECT_EQ(ValueOf("{a}created"), "new");
   EXPECT_EQ(GivenUp(), 0);

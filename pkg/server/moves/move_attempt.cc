@@ -101,7 +101,9 @@ void MoveAttempt::Export() {
     attempt_ = last_export_ = index;
     phase_ = Phase::kPasses;
     parts_.source.state().dirty().Start(portion_.slots, portion_.shared_sent);
-    Send(NewImport(wire::ImportKind::kBegin));
+    wire::Import begin = NewImport(wire::ImportKind::kBegin);
+    if (pad_) pad_->AddToBegin(begin);
+    Send(begin);
     StartPass();
   });
 }
@@ -251,22 +253,40 @@ void MoveAttempt::AwaitNoted(raft::Index index, Clock::Duration pause) {
 void MoveAttempt::Seal() {
   const absl::StatusOr<kv::ShardState::SlotsView> slots = parts_.source.state().ReadSlots();
   if (!slots.ok()) return OnReadError(slots.status());
-  wire::Import seal = NewImport(wire::ImportKind::kSeal);
+  seal_ = NewImport(wire::ImportKind::kSeal);
   for (shard::Slot slot : portion_.slots) {
     const kv::SlotCounts& counts = (*slots->counts)[slot];
-    seal.counts.push_back({counts.keys, counts.expires, counts.deletion});
+    seal_.counts.push_back({counts.keys, counts.expires, counts.deletion});
+  }
+  if (pad_ && !pad_->AddToSeal(parts_.source.state().stats().hold, seal_)) {
+    return Finish(
+        Obstacle{Progress::SOURCE, "a new attempt, because the expiry pause has changed"});
   }
   phase_ = Phase::kSealed;
-  sealed_ms_ = seal.log_time_ms;
-  Send(seal);
+  Send(seal_);
   if (KDB_MUTANT(hand_over_before_seal)) HandOver();
+}
+
+// The wait counts towards the limit of the freeze. After a jump of either log time, a new attempt
+// measures the lead again, and the slots are served meanwhile.
+void MoveAttempt::OnSealed(int64_t sent_ms, int64_t target_ms) {
+  if (!pad_) return AwaitAddedTime(target_ms);
+  const std::optional<std::chrono::milliseconds> pause = pad_->PauseAfterSeal(sent_ms, target_ms);
+  if (!pause) return HandOver();
+  if (pad_->outgrown() || *pause > freeze_limit_ / 2) {
+    return Finish(Obstacle{
+        Progress::TARGET,
+        fmt::format("group {}, whose clock or delay has changed during the attempt", portion_.to)});
+  }
+  parts_.executor.PostAfter(*pause, in_freeze_.Guard([this] { Send(seal_); }));
 }
 
 // The target raises its log time to the converted time of the seal. If the conversion adds time,
 // the target gets ahead of the source, and the next round raises the source too. Both groups would
 // run further ahead with each portion. So the source waits until the added time has passed.
-void MoveAttempt::AwaitTargetTime(int64_t target_ms) {
-  const std::chrono::milliseconds excess(std::min(sealed_ms_ - target_ms, shift_ms_.value_or(0)));
+void MoveAttempt::AwaitAddedTime(int64_t target_ms) {
+  const std::chrono::milliseconds excess(
+      std::min(seal_.log_time_ms - target_ms, shift_ms_.value_or(0)));
   if (excess.count() <= 0) return HandOver();
   // `max_skew` bounds the wait. The freeze limit does not, because a new seal would wait again.
   phase_ = Phase::kHandingOver;
@@ -317,12 +337,13 @@ void MoveAttempt::OnAnswer(const absl::StatusOr<routing::ImportSender::Answer>& 
     target_lead_ms_ = target_ms - sent_ms;
     return Ask();
   }
+  const int64_t expected_ms = target_ms + skew_ms_;
   const int64_t behind_ms =
-      std::max(sent_ms, std::min(target_ms, parts_.source.LogNowMs())) - target_ms;
+      std::max(sent_ms, std::min(expected_ms, parts_.source.LogNowMs())) - expected_ms;
   if (phase_ == Phase::kComparing && clock_ && std::abs(behind_ms) <= kv::kMaxWallSkewMs) {
-    clock_->offset_ms = -behind_ms;
+    NoteTargetTime(sent_ms, target_ms, behind_ms);
   } else if (std::abs(behind_ms) > parts_.options.max_skew.count()) {
-    return FinishForClocks(behind_ms);
+    return FinishForClocks(behind_ms + skew_ms_);
   }
   if (phase_ == Phase::kComparing) return Export();
   if (!shift_ms_) shift_ms_ = target_lead_ms_ + parts_.source.LogNowMs() - target_ms;
@@ -332,7 +353,17 @@ void MoveAttempt::OnAnswer(const absl::StatusOr<routing::ImportSender::Answer>& 
         lifetime_.Guard([this] { Pump(); }));
   }
   if (phase_ == Phase::kPasses || phase_ == Phase::kLastPass) return Pump();
-  if (phase_ == Phase::kSealed && in_flight_ == 0) AwaitTargetTime(target_ms);
+  if (phase_ == Phase::kSealed && in_flight_ == 0) OnSealed(sent_ms, target_ms);
+}
+
+// An offset would shift all times. A pad leaves the distant ones exact.
+void MoveAttempt::NoteTargetTime(int64_t sent_ms, int64_t target_ms, int64_t behind_ms) {
+  if (parts_.source.state().stats().apply_level < kOwnTimeLevel) {
+    clock_.value().offset_ms = -behind_ms;
+    return;
+  }
+  pad_.emplace(sent_ms, target_ms, portion_.margin);
+  skew_ms_ = behind_ms;
 }
 
 void MoveAttempt::FinishForClocks(int64_t behind_ms) {

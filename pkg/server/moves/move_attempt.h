@@ -1,7 +1,7 @@
 // One attempt to hand a portion of slots over (design 5):
 //
 //   ask the target -> export -> begin -> passes -> freeze -> loans end -> last pass, seal
-//   -> hand over
+//   -> the target's time passes the seal -> hand over
 //
 // Any answer but OK ends it. It then leaves the slots as they are: the mover serves frozen ones
 // again. After a missed freeze, an attempt that has sent much serves the slots again by itself, and
@@ -21,6 +21,7 @@
 #include "pkg/routing/import_sender.h"
 #include "pkg/server/moves/backlog_control.h"
 #include "pkg/server/moves/move_pacer.h"
+#include "pkg/server/moves/move_pad.h"
 #include "pkg/server/moves/move_source.h"
 #include "pkg/server/moves/step_log.h"
 #include "proto/meta.pb.h"
@@ -68,8 +69,9 @@ class MoveAttempt {
     uint64_t to = 0;
     std::vector<shard::Slot> slots;
     std::chrono::milliseconds freeze_limit{0};
-    bool shared_sent = false;   // the attempt before brought the target the scripts
-    std::string furthest = {};  // the cursor that failed attempts have reached
+    std::chrono::milliseconds margin{0};  // by which the target's lead may grow
+    bool shared_sent = false;             // the attempt before brought the target the scripts
+    std::string furthest = {};            // the cursor that failed attempts have reached
     Clock::Duration freeze_not_before{};
   };
   // Runs once, in a task of its own. Without an obstacle the slots were handed over.
@@ -129,13 +131,17 @@ class MoveAttempt {
   void AwaitLoans(Clock::Duration pause);
   void AwaitNoted(raft::Index index, Clock::Duration pause);
   void Seal();
-  // `target_ms` is the target's answer to the seal, in the source's log time.
-  void AwaitTargetTime(int64_t target_ms);
+  // `target_ms` is the target's answer to the seal, in the source's log time. The second function
+  // is for an attempt without a pad.
+  void OnSealed(int64_t sent_ms, int64_t target_ms);
+  void AwaitAddedTime(int64_t target_ms);
   void HandOver();
 
   wire::Import NewImport(wire::ImportKind kind) const;
   // The target's time is `behind_ms` before the source's, or after it if that is negative.
   void FinishForClocks(int64_t behind_ms);
+  // Takes the answer to the last question.
+  void NoteTargetTime(int64_t sent_ms, int64_t target_ms, int64_t behind_ms);
   void Send(const wire::Import& import);
   void OnAnswer(const absl::StatusOr<routing::ImportSender::Answer>& answer, int64_t sent_ms);
   void Log(kv::MoveStep::Kind kind, absl::AnyInvocable<void(raft::Index)> then);
@@ -153,10 +159,13 @@ class MoveAttempt {
   raft::Index attempt_ = 0;      // the index of its first export, by which the target knows it
   raft::Index last_export_ = 0;  // by which the source knows it
   std::optional<wire::SourceClock> clock_;  // nullopt: the target converts no times
-  // These two estimates include the time that the ops were on their way.
+  std::optional<MovePad> pad_;              // nullopt below kOwnTimeLevel
+  int64_t skew_ms_ = 0;  // with a pad: the target's answers were this far behind at first
+  wire::Import seal_;    // the last one
+  // For an attempt without a pad. These two estimates include the time that the ops were on their
+  // way.
   int64_t target_lead_ms_ = 0;       // of the target's log time, unconverted
   std::optional<int64_t> shift_ms_;  // what the conversion adds to a time; known after the begin
-  int64_t sealed_ms_ = 0;            // the log time in the last seal; 0 without `clock_`
   std::optional<kv::PassReader> pass_;
   int passes_ = 0;
   MovePacer pacer_;

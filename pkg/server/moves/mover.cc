@@ -20,6 +20,9 @@ constexpr milliseconds kRetryAfterDamage{60'000};
 constexpr milliseconds kRateWindow{3000};
 constexpr int kRestPerFreeze = 3;  // the rest between two freezes, in durations of the last freeze
 constexpr milliseconds kLongestThaw{250};
+// A pad exceeds the target's lead by this much, and a freeze lasts up to this much longer.
+constexpr milliseconds kFirstMargin{10};
+constexpr int kMostMarginDoublings = 6;
 
 // The engine compresses and does not count what is still in memory, so this is a rough guess.
 uint64_t KeysPerPortion(const kv::ShardState& state, const kv::AllCounts& counts,
@@ -213,11 +216,14 @@ void Mover::StartAttempt(const MoveFacts& facts, const kv::ShardState::SlotsView
       NoteObstacle({move.index(), move.to()}, ObstacleOfRound(*open));
       continue;
     }
+    const milliseconds freeze_limit = options_.freeze_limit * (1 << misses);
+    const milliseconds margin =
+        std::min(kFirstMargin * (1 << std::min(history.missed_freezes, kMostMarginDoublings)),
+                 freeze_limit / 4);
     attempt_ = std::make_unique<MoveAttempt>(
         MoveAttempt::Parts{options_, parts_.source, Sender(), parts_.executor, parts_.clock,
                            metrics_},
-        MoveAttempt::Portion{move.index(), move.to(), std::move(slots),
-                             options_.freeze_limit * (1 << misses),
+        MoveAttempt::Portion{move.index(), move.to(), std::move(slots), freeze_limit, margin,
                              shared_sent_ == MoveId(move.index(), move.to()), history.furthest,
                              history.freeze_not_before},
         [this](const std::optional<Obstacle>& obstacle) {

@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "pkg/base/apply_levels.h"
 #include "pkg/server/moves/mover_fixture_test.h"
 
 namespace kdb::server {
@@ -156,9 +157,15 @@ TEST_F(MoverTest, AJumpDuringAnAttemptEndsItAndDoesNotSpread) {
   EXPECT_LE(group(2).state().stats().log_time_ms, group(2).LogNowMs());
 }
 
+// Below kOwnTimeLevel, moves and rounds lift log times.
+class LiftingMoverTest : public MoverTest {
+ protected:
+  LiftingMoverTest() : MoverTest({}, kOwnTimeLevel - 1) {}
+};
+
 // The source's jump stands for a round, which lifts it towards the target. The second wait is
 // longer than the limit of a freeze.
-TEST_F(MoverTest, ASourceThatCatchesUpDoesNotLiftTheTarget) {
+TEST_F(LiftingMoverTest, ASourceThatCatchesUpDoesNotLiftTheTarget) {
   group(2).clock.JumpWall(900);
   for (const auto& [key, jump_ms] : {std::pair("a", 200), std::pair("b", 700)}) {
     group(1).Run({"SET", key, "1"});
@@ -172,7 +179,7 @@ TEST_F(MoverTest, ASourceThatCatchesUpDoesNotLiftTheTarget) {
   EXPECT_EQ(Counted("kdb_move_attempts_given_up_total"), 0);
 }
 
-TEST_F(MoverTest, ATargetThatLagsIsLiftedWithoutAWait) {
+TEST_F(LiftingMoverTest, ATargetThatLagsIsLiftedWithoutAWait) {
   group(1).clock.JumpWall(400);
   int64_t frozen_ms = 0;
   Before(group(1), Kind::kFreeze, [&] { frozen_ms = group(1).LogNowMs(); });

@@ -1,0 +1,48 @@
+#include "pkg/server/moves/move_pad.h"
+
+#include <algorithm>
+
+#include "pkg/base/mutant.h"
+#include "pkg/exec/keyspace/expiry_pad.h"
+
+namespace kdb::server {
+namespace {
+
+// A calendar changes a pad by up to a thousandth, and each conversion rounds.
+int64_t RoundingOfPad(int64_t pad_ms) { return 1 + std::max(pad_ms, -pad_ms) / 500; }
+
+}  // namespace
+
+// Held keys lie as little as a millisecond after the hold's start, so they must not move earlier.
+void MovePad::AddToBegin(wire::Import& begin) {
+  wire::SourceClock& clock = begin.clock.value();
+  begun_ms_ = begin.log_time_ms;
+  held_since_ms_ = clock.held_since_ms;
+  if (held_since_ms_ != 0) pad_ms_ = std::max<int64_t>(pad_ms_, 0);
+  clock.pad_ms = KDB_MUTANT(move_pads_nothing) ? 0 : pad_ms_;
+}
+
+bool MovePad::AddToSeal(const exec::ExpiryHold& hold, wire::Import& seal) {
+  const int64_t sealed_ms = seal.log_time_ms;
+  if ((hold.Holds(sealed_ms) ? hold.start_ms : 0) != held_since_ms_) return false;
+  due_ms_ = sealed_ms + pad_ms_ + RoundingOfPad(pad_ms_);
+  // In a long attempt, a time that was distant and has no pad can come. Half is for calendars.
+  if (sealed_ms - begun_ms_ > -pad_ms_ * exec::ExpiryPad::kDistantPads / 2) {
+    due_ms_ = std::max(due_ms_, sealed_ms);
+  }
+  if (held_since_ms_ != 0) due_ms_ = held_since_ms_;
+  seal.log_time_ms = seal.expired_until_ms = due_ms_;
+  return true;
+}
+
+std::optional<std::chrono::milliseconds> MovePad::PauseAfterSeal(int64_t sent_ms,
+                                                                 int64_t target_ms) {
+  if (target_ms - sent_ms >= pad_ms_ && !KDB_MUTANT(move_ignores_grown_lead)) {
+    ++unproven_seals_;
+    return std::chrono::milliseconds(0);
+  }
+  if (target_ms > due_ms_ || KDB_MUTANT(move_lifts_target)) return std::nullopt;
+  return std::chrono::milliseconds(due_ms_ - target_ms + 1);
+}
+
+}  // namespace kdb::server
