@@ -91,6 +91,9 @@ func parse(args []string) (options, error) {
 	if _, err := os.Stat(o.drawer()); err != nil {
 		return o, fmt.Errorf("build the target kdb-draw, or name another --build: %w", err)
 	}
+	if _, err := os.Stat(o.clockLibrary()); o.clockLibrary() != "" && err != nil {
+		return o, fmt.Errorf("build the target wrong_clock, or name another --build: %w", err)
+	}
 	return o, checkPrograms(o.old, o.binaries)
 }
 

@@ -16,6 +16,7 @@ import (
 	"eraftkdb/e2e/chaos/cluster"
 	"eraftkdb/e2e/chaos/commands"
 	"eraftkdb/e2e/chaos/history"
+	"eraftkdb/e2e/chaos/locks"
 	"eraftkdb/e2e/chaos/mover"
 	"eraftkdb/e2e/chaos/nemesis"
 	"eraftkdb/e2e/chaos/report"
@@ -45,6 +46,14 @@ type options struct {
 // drawer is the program that draws commands. It belongs to this checkout, whichever servers run.
 func (o options) drawer() string { return filepath.Join(o.build, "bin", "kdb-draw") }
 
+// clockLibrary makes the clocks of any release's servers wrong. It is empty for a run without faults.
+func (o options) clockLibrary() string {
+	if o.old != "" || o.onlyCommands {
+		return ""
+	}
+	return filepath.Join(o.build, "e2e", "harness", "libwrong_clock.so")
+}
+
 // run is one run from an empty directory to its report.
 type run struct {
 	options
@@ -57,6 +66,7 @@ type run struct {
 	mover   *mover.Mover
 
 	fatalLogs map[string]bool
+	holds     []locks.Hold
 	upgraded  nemesis.Upgraded
 	compared  bool // the last hash check found all replicas equal
 
@@ -144,7 +154,7 @@ func (r *run) prepare() error {
 	}
 	r.cluster, err = cluster.New(cluster.Options{Release: release, Seed: r.seed, Ctl: r.ctl,
 		Dir: filepath.Join(r.dir, "cluster"), SmallDisks: r.unconfined == "", SlowDisks: r.slowDisks, Named: r.grayEvery > 0,
-		OnEnd: func(what string) { r.fail("%s", what) }}, network)
+		ClockLibrary: r.clockLibrary(), OnEnd: func(what string) { r.fail("%s", what) }}, network)
 	return err
 }
 
@@ -173,7 +183,9 @@ func (r *run) harm(ctx context.Context) {
 	if r.old == "" {
 		r.load.StartTransfers()
 		r.load.SpreadPairs()
+		locking := locks.Start(locks.Options{Proxies: r.cluster.ProxyAddresses(), Seed: r.seed, Now: r.load.Now, Quiet: r.load.Quiet})
 		r.rounds(ctx)
+		r.judgeLocks(locking)
 	} else if err := r.nemesis.Upgrade(ctx, r.old, r.binaries, &r.upgraded); err != nil {
 		r.fail("%v", err)
 	}
@@ -194,6 +206,14 @@ func (r *run) rounds(ctx context.Context) {
 		}
 		r.say("operations: %s", report.Counts(r.load.Counts()))
 		r.scanLogs()
+	}
+}
+
+func (r *run) judgeLocks(locking *locks.Load) {
+	holds, wrong := locking.Stop()
+	r.holds = holds
+	for _, violation := range append(wrong, locks.Judge(holds)...) {
+		r.fail("%s", violation)
 	}
 }
 
@@ -310,7 +330,7 @@ func (r *run) measure() {
 	r.report.Recovery = report.SpreadOf(r.nemesis.Recoveries)
 	targets := append(report.TargetsOf(r.report.Kinds), report.MovesTarget(r.report.Moves))
 	if r.old == "" {
-		targets = append(append(targets, report.RoundTargets(r.report.Kinds)...), report.OpMemoryTarget(*r.report.Commands))
+		targets = append(append(targets, report.RoundTargets(r.report.Kinds)...), report.OpMemoryTarget(*r.report.Commands), report.LocksTarget(r.holds))
 	} else {
 		targets = append(targets, report.UpgradeTarget(r.upgraded), report.EqualTarget(r.compared))
 	}

@@ -40,7 +40,7 @@ add_server_variant(shifted_clock kv kdb_disk)
 target_sources(kdb-kv-shifted_clock PRIVATE shifted_clock.cc)
 
 # These libraries are also preloaded into programs that have no sanitizer.
-foreach(library slow_disk used_disk)
+foreach(library slow_disk used_disk wrong_clock)
   add_library(${library} MODULE ${library}.cc)
   target_compile_options(${library} PRIVATE -fno-sanitize=all -U_FORTIFY_SOURCE)
   target_link_options(${library} PRIVATE -fno-sanitize=all)

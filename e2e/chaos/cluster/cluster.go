@@ -55,6 +55,8 @@ type Options struct {
 	SlowDisks  bool   // the servers' disks can stall (e2e/harness/power_off_disk.cc)
 	Named      bool   // members know each other by host names; this needs the namespaces of package sandbox
 	OnEnd      func(string)
+
+	ClockLibrary string // the library of e2e/harness/wrong_clock.cc; empty: no clock can be wrong
 }
 
 // Cluster is not thread-safe. Its servers are; which they are, and where, only Replace and Move change.
@@ -119,6 +121,11 @@ func (c *Cluster) prepare() error {
 		s.flags = c.flags(s)
 		if err := os.MkdirAll(s.Dir, 0o755); err != nil {
 			return err
+		}
+		if s.Kind == KV && c.ClockLibrary != "" {
+			if err := c.prepareClock(s); err != nil {
+				return err
+			}
 		}
 		if s.Kind != KV || !c.SmallDisks {
 			continue

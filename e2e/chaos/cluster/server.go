@@ -49,6 +49,9 @@ type Server struct {
 	flags   []string
 	onEnd   func(string) // told when the process ends although nobody ended it
 
+	clockFile   string   // see SetClock
+	environment []string // besides that of this program
+
 	mu      sync.Mutex
 	release Release
 	random  *rand.Rand // draws the local settings
@@ -102,6 +105,7 @@ func (s *Server) Start() error {
 		argv = append(argv, settings...)
 	}
 	command := s.network.Command(s.Host, argv...)
+	command.Env = append(os.Environ(), s.environment...)
 	command.Stdout, command.Stderr = log, log
 	command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if err := command.Start(); err != nil {

@@ -39,11 +39,14 @@ type Env struct {
 
 	busy     map[*cluster.Server]bool
 	changing map[int]bool // groups whose members change
+
+	fastClocks map[int]*cluster.Server // by group: the only member whose clock may be ahead
 }
 
 // NewEnv is one in which no server is busy.
 func NewEnv(c *cluster.Cluster, wires *cluster.Wires, random *rand.Rand) *Env {
-	return &Env{Cluster: c, Wires: wires, Random: random, busy: map[*cluster.Server]bool{}, changing: map[int]bool{}}
+	return &Env{Cluster: c, Wires: wires, Random: random, busy: map[*cluster.Server]bool{}, changing: map[int]bool{},
+		fastClocks: map[int]*cluster.Server{}}
 }
 
 // Claim keeps other faults away from the fault's victims until Release.

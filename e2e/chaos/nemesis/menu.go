@@ -40,6 +40,7 @@ var storms = []struct {
 	{faults.MemberReplaced, 1},
 	{faults.MemberAddedAndRemoved, 1},
 	{faults.MemberMoved, 1},
+	{faults.ClockAhead, 3},
 }
 
 func pick(random *rand.Rand) faults.Maker {

@@ -69,8 +69,8 @@ func New(c *cluster.Cluster, load *workload.Load, writer Writer, seed int64, say
 	return &Nemesis{cluster: c, load: load, writer: writer, env: faults.NewEnv(c, wires, rand.New(rand.NewSource(seed))), say: say}
 }
 
-// Round is a storm of overlapping faults, sometimes a quiet stretch, and then some faults alone. It fails if the cluster does not
-// recover after each of these.
+// Round is a storm of overlapping faults, sometimes a quiet stretch and slow clocks, and then some faults alone. It fails if the
+// cluster does not recover after each of these.
 func (n *Nemesis) Round(ctx context.Context, deadline time.Time) error {
 	end := time.Now().Add(stormLength)
 	if end.After(deadline) {
@@ -82,6 +82,11 @@ func (n *Nemesis) Round(ctx context.Context, deadline time.Time) error {
 	// Every run has the quiet stretch of its first round.
 	if left := time.Until(deadline); n.rounds%quietEvery == 0 && (n.rounds == 0 || left > shortestQuiet) {
 		if err := n.quietStretch(ctx, n.quietLength(left), n.restartAndLag); err != nil {
+			return err
+		}
+	}
+	if n.rounds%slowClocksEvery == 0 && (n.rounds == 0 || time.Now().Before(deadline)) {
+		if err := n.slowClocks(ctx); err != nil {
 			return err
 		}
 	}
