@@ -141,6 +141,25 @@ TEST_F(MultiKeyTest, AWideWriteStaysOutOfABurstOfScripts) {
   EXPECT_EQ(NewRounds(), 1);
 }
 
+// In a round, the write would share the other group's full disk or death.
+TEST_F(MultiKeyTest, APlainWriteAmongScriptsJoinsNoRound) {
+  routing::ClientHandle client;
+  for (size_t i = 0; i < 2 * routing::kChangesOfBurst; ++i) {
+    Send({"EVAL", "return redis.call('incr', KEYS[1] .. '')", "1", i % 2 ? a_ : b_}, client);
+  }
+  bool ran_in_round = false;
+  for (auto& [gid, each] : groups_) {
+    each.answers = [&ran_in_round](std::string_view batch) {
+      ran_in_round |=
+          batch.find(wire::kRunCommand) != batch.npos && batch.find("job") != batch.npos;
+      return true;
+    };
+  }
+  EXPECT_EQ(Await(Send({"RPUSH", KeyAt(1, 1), "job"}, client)), ":1");
+  EXPECT_EQ(NewRounds(), 1);
+  EXPECT_FALSE(ran_in_round);
+}
+
 TEST_F(MultiKeyTest, PairsOfDataAndPushTakeTwoWaves) {
   routing::ClientHandle client;
   NewEntries();

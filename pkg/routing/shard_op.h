@@ -224,7 +224,7 @@ struct ShardOp : Ticket {
   // The queue it is in.
   std::unique_ptr<ShardOp> next;
 
-  // Otherwise it is harmless to run the op again.
+  // An op that changes no key may safely run again.
   bool changes_keys() const { return redis::Writes(*command); }
   bool writes() const { return changes_keys() || needs_log; }
   bool tries() const { return place == Place::kReading && writes(); }

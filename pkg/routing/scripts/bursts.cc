@@ -9,13 +9,12 @@ namespace {
 
 constexpr size_t kMaxBurstOps = 512;
 
-// A round has no steps, puts replies into the log, and would lend another database as a whole.
+// A plain command must not share the faults of other groups. A round has no steps, and would lend
+// another database as a whole.
 bool FitsARound(const ShardOp& op) {
   if (op.crossing != Crossing::kAsNeeded || op.reach == Reach::kOneGroup) return false;
   if (op.database != 0 || op.command->is(redis::kProxiesOnly) || IsWide(op)) return false;
-  if (op.transaction != nullptr || redis::IsEval(*op.command)) return true;
-  return op.slots.size() == 1 && op.command->has_keys() && !redis::RunsInSteps(*op.command) &&
-         (op.writes() || (op.command->flags & redis::kFast) != 0);
+  return op.transaction != nullptr || redis::IsEval(*op.command);
 }
 
 }  // namespace
