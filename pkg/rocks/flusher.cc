@@ -34,8 +34,8 @@ absl::Status Flusher::AwaitMemory(EngineMetrics& metrics) const {
   for (int idle = 0; patient_;) {
     const FlushTracker::State state = flushes_->state();
     if (Property(Properties::kNumImmutableMemTable) < kMostSealed) break;
-    // A due flush may still wait for its thread. After an error no flush begins, and the write
-    // reports that error.
+    // A due flush may still wait for its thread. That wait is bounded, because RocksDB can forget a
+    // flush. After an error no flush begins, and the write reports that error.
     idle = Property(Properties::kNumRunningFlushes) == 0 ? idle + 1 : 0;
     if (idle > (state.errors > resumed_after_ ? 0 : kNotBegunAfter)) break;
     if (!state.shortage.ok()) return state.shortage;

@@ -27,7 +27,8 @@ class Flusher {
       : db_(db), flushes_(std::move(flushes)), patient_(patient) {}
 
   // Before a write: waits until flushes keep up, as RocksDB does where it is not `patient`.
-  // UNAVAILABLE: they cannot for now. The wait counts as a stall in `metrics`.
+  // UNAVAILABLE: they cannot for now. A flush that does not begin delays each write by 300 ms. The
+  // wait counts as a stall in `metrics`.
   absl::Status AwaitMemory(EngineMetrics& metrics) const;
   // Returns when all that was written is durable.
   rocksdb::Status Flush();

@@ -48,7 +48,7 @@ TEST(FlusherTest, AWriteWaitsForAFlushThatHasNoThreadYet) {
     batch->Put(std::to_string(i), std::string(kMemtableBytes, 'x'));
     ASSERT_TRUE(engine->Write(*batch).ok());
   }
-  EXPECT_GT(registry.AddCounter("kdb_rocksdb_write_stall_seconds_total", "").Value(), 0);
+  EXPECT_GT(registry.AddCounter("kdb_rocksdb_write_stall_seconds_total", "").Value(), 0.25);
 }
 
 }  // namespace
