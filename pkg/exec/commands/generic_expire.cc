@@ -1,6 +1,4 @@
 // EXPIRE PEXPIRE EXPIREAT PEXPIREAT TTL PTTL EXPIRETIME PEXPIRETIME PERSIST.
-#include <algorithm>
-
 #include "pkg/exec/call.h"
 #include "pkg/redis/parse.h"
 
@@ -15,6 +13,7 @@ absl::Status ExpireGeneric(Call& call, redis::ExpireUnit unit) {
                        redis::ParseExpire(call.args, call.command.name, unit, call.keys.now_ms()));
   Entry entry;
   KDB_RETURN_IF_ERROR(call.keys.FindForWrite(call.args[1], &entry));
+  if (!unit.absolute) request.when_ms = EndOfTtl(call.env, entry.partition().slot, request.when_ms);
   bool allowed =
       entry.found() && redis::ExpireAllowed(request.flags, entry.head().expire_ms, request.when_ms);
   if (allowed) call.keys.SetExpiry(entry, request.when_ms);
@@ -44,7 +43,7 @@ absl::Status TtlGeneric(Call& call, redis::ExpireUnit unit) {
   }
   const int64_t expire_ms = *entry.head().expire_ms;
   const int64_t ms = unit.absolute ? call.env.calendar.WallOf(expire_ms)
-                                   : std::max<int64_t>(0, expire_ms - call.keys.now_ms());
+                                   : TtlLeft(call.env, entry.partition().slot, expire_ms);
   // Rounded as Redis does, in unsigned arithmetic: the largest expiry has no room for the half.
   call.reply.Integer(unit.seconds ? static_cast<int64_t>((static_cast<uint64_t>(ms) + 500) / 1000)
                                   : ms);

@@ -1,6 +1,4 @@
 // The commands for the expiry of fields. Redis checks the key's type before their arguments.
-#include <algorithm>
-
 #include "pkg/exec/call.h"
 #include "pkg/exec/types/collection.h"
 #include "pkg/redis/field_times.h"
@@ -27,11 +25,12 @@ void ReplyPerField(Call& call, Hash& hash, redis::ArgSpan fields,
 
 absl::Status ExpireFields(Call& call, redis::ExpireUnit unit) {
   KDB_ASSIGN_OR_RETURN(const auto hash, call.keys.Open<Hash>(call.args[1]));
-  KDB_ASSIGN_OR_RETURN(const int64_t when_ms, redis::ParseFieldTime(call.args[2], call.command.name,
-                                                                    unit, call.env.now_ms));
+  KDB_ASSIGN_OR_RETURN(int64_t when_ms, redis::ParseFieldTime(call.args[2], call.command.name, unit,
+                                                              call.env.now_ms));
   KDB_ASSIGN_OR_RETURN(const redis::ExpiringFields wanted,
                        redis::ParseExpiringFields(call.ArgumentsFrom(3), call.env.level));
-  const bool deletes = IsPast(call.env, when_ms);
+  if (!unit.absolute) when_ms = EndOfTtl(call.env, hash->slot(), when_ms);
+  const bool deletes = IsPast(call.env, hash->slot(), when_ms);
   bool changed = false;
   ReplyPerField(call, *hash, wanted.fields, [&](uint64_t rank) {
     if (!redis::ExpireAllowed(wanted.condition, hash->ExpiryAt(rank), when_ms))
@@ -52,7 +51,7 @@ absl::Status ReplyFieldTimes(Call& call, redis::ExpireUnit unit) {
     const std::optional<int64_t> expire_ms = hash->ExpiryAt(rank);
     if (!expire_ms) return kFieldPersistent;
     const int64_t ms = unit.absolute ? call.env.calendar.WallOf(*expire_ms)
-                                     : std::max<int64_t>(0, *expire_ms - call.env.now_ms);
+                                     : TtlLeft(call.env, hash->slot(), *expire_ms);
     return unit.seconds ? (ms + 999) / 1000 : ms;
   });
   return absl::OkStatus();

@@ -34,13 +34,19 @@ void SetPastFields(Call& call, Hash& hash, redis::ArgSpan pairs) {
   outbox->NoteChanged(key);  // NOLOOP expects a notice after the reply 1
 }
 
+int64_t FieldExpiryOf(const Call& call, const Hash& hash, const redis::FieldOptions& options) {
+  const bool absolute = options.expiry.kind >= redis::Expiry::Kind::kSecondsAt;
+  return absolute ? options.when_ms : EndOfTtl(call.env, hash.slot(), options.when_ms);
+}
+
 absl::Status HSetEx(Call& call) {
   KDB_ASSIGN_OR_RETURN(const redis::FieldOptions options,
                        redis::ParseHSetEx(call.args, call.env.now_ms));
   KDB_ASSIGN_OR_RETURN(const auto hash, call.keys.Open<Hash>(call.args[1]));
   if (!PermitsFields(*hash, options)) return call.ReplyInteger(0);
   const bool expires = options.expiry.has_time();
-  if (expires && IsPast(call.env, options.when_ms)) {
+  const int64_t when_ms = FieldExpiryOf(call, *hash, options);
+  if (expires && IsPast(call.env, hash->slot(), when_ms)) {
     SetPastFields(call, *hash, options.fields);
     return call.ReplyInteger(1);
   }
@@ -52,7 +58,7 @@ absl::Status HSetEx(Call& call) {
     }
     hash->SetKeepingExpiry(field, value);
     if (const std::optional<uint64_t> rank = expires ? hash->Find(field) : std::nullopt) {
-      hash->SetExpiryAt(*rank, options.when_ms);
+      hash->SetExpiryAt(*rank, when_ms);
     }
   }
   call.keys.Save(*hash, "hset");
@@ -80,9 +86,10 @@ absl::Status HGetEx(Call& call) {
   KDB_ASSIGN_OR_RETURN(const redis::FieldOptions options,
                        redis::ParseHGetEx(call.args, call.env.now_ms));
   if (options.expiry.has_time()) {
-    const std::string_view event = IsPast(call.env, options.when_ms) ? "hdel" : "hexpire";
+    const int64_t when_ms = FieldExpiryOf(call, *hash, options);
+    const std::string_view event = IsPast(call.env, hash->slot(), when_ms) ? "hdel" : "hexpire";
     return GetAndChange(call, *hash, options.fields, event, [&](std::string_view, uint64_t rank) {
-      hash->SetExpiryAt(rank, options.when_ms);
+      hash->SetExpiryAt(rank, when_ms);
       return true;
     });
   }

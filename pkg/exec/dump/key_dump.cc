@@ -105,7 +105,8 @@ absl::Status Restore(Call& call) {
   const std::string_view payload = call.args[3];
   const bool has_all_types = call.env.level >= kStreamLevel;
   // Redis checks the payload of a key that has already expired, and then only deletes the old key.
-  const bool has_expired = has_all_types && expire_ms && IsPast(call.env, *expire_ms);
+  const bool has_expired =
+      has_all_types && expire_ms && IsPast(call.env, entry.partition().slot, *expire_ms);
   if (!has_all_types || payload.starts_with(static_cast<char>(rdb::Type::kString))) {
     KDB_ASSIGN_OR_RETURN(const std::string value, UnpackString(call, payload));
     if (options.appends) return ClientError("ERR APPEND needs the payload of a collection");

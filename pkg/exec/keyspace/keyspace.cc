@@ -1,6 +1,5 @@
 #include "pkg/exec/keyspace/keyspace.h"
 
-#include "pkg/base/mutant.h"
 #include "pkg/base/status.h"
 #include "pkg/exec/keyspace/database.h"
 #include "pkg/exec/keyspace/expired_count.h"
@@ -175,9 +174,7 @@ void Keyspace::TellStored(const Entry& entry, std::optional<int64_t> expire_ms) 
 
 void Keyspace::StoreString(Entry& entry, std::string_view value, std::optional<int64_t> expire_ms) {
   TellStored(entry, expire_ms);
-  // In a run, a live key's own expiry can lie before now_ms.
-  const bool keeps = entry.found_ && entry.head_.expire_ms == expire_ms;
-  if (expire_ms && (!keeps || KDB_MUTANT(write_expires_live_key)) && IsPast(env_, *expire_ms)) {
+  if (expire_ms && IsPast(env_, entry.partition_.slot, *expire_ms)) {
     Tell(redis::kExpiredEvents, "expired", entry);
     // NOLOOP expects a notice for every successful SET.
     entry.found_ ? Erase(entry, Rev()) : InvalidateCaches(env_, entry.user_key_);
@@ -238,7 +235,7 @@ absl::Status Keyspace::Patch(Entry& entry, size_t offset, std::string_view patch
 }
 
 void Keyspace::SetExpiry(Entry& entry, std::optional<int64_t> expire_ms) {
-  if (expire_ms && IsPast(env_, *expire_ms)) return Erase(entry);
+  if (expire_ms && IsPast(env_, entry.partition_.slot, *expire_ms)) return Erase(entry);
   Head head = entry.head_;
   head.rev = Rev();
   head.expire_ms = TimeToStore(env_, expire_ms);

@@ -57,15 +57,32 @@ inline const GroupTimes* GroupTimesOf(const Environment& env) {
   return env.borrowing == nullptr ? nullptr : env.borrowing->times;
 }
 
-// The same as above for one slot, whose group may not have reached now_ms.
-inline int64_t HiddenUntil(const Environment& env, shard::Slot slot) {
+// Returns the time of the slot's group. In a run, that group may not have reached now_ms.
+inline int64_t OwnTime(const Environment& env, shard::Slot slot) {
   const GroupTimes* times = GroupTimesOf(env);
-  return times == nullptr ? HiddenUntil(env) : std::min(HiddenUntil(env), times->TimeOf(slot));
+  return times == nullptr ? env.now_ms : times->TimeOf(slot);
+}
+
+// Returns the time up to which the keys and fields of one slot are hidden.
+inline int64_t HiddenUntil(const Environment& env, shard::Slot slot) {
+  return GroupTimesOf(env) == nullptr ? HiddenUntil(env)
+                                      : std::min(HiddenUntil(env), OwnTime(env, slot));
+}
+
+// Takes now_ms plus a relative TTL. A TTL of 0 or less ends in the slot's own time, so it is past.
+inline int64_t EndOfTtl(const Environment& env, shard::Slot slot, int64_t when_ms) {
+  return when_ms > env.now_ms ? when_ms : std::min(when_ms, OwnTime(env, slot));
+}
+
+// Returns the TTL of a visible key or field. A script may set that TTL again, and 0 would delete.
+inline int64_t TtlLeft(const Environment& env, shard::Slot slot, int64_t expire_ms) {
+  const int64_t least_ms = expire_ms > OwnTime(env, slot) ? 1 : 0;
+  return std::max(least_ms, expire_ms - env.now_ms);
 }
 
 // Whether a write with this expiry time deletes its key or field. During a hold none does.
-inline bool IsPast(const Environment& env, int64_t expire_ms) {
-  if (expire_ms > env.now_ms || env.hold.Holds(env.now_ms)) return false;
+inline bool IsPast(const Environment& env, shard::Slot slot, int64_t expire_ms) {
+  if (expire_ms > OwnTime(env, slot) || env.hold.Holds(env.now_ms)) return false;
   // A lender with a hold would keep the key, however early its time is.
   if (env.newest_hidden_ms != nullptr && env.borrowing != nullptr) {
     *env.newest_hidden_ms = env.now_ms;
@@ -141,7 +158,7 @@ class Keyspace {
   // Whether the key of a head, given by its bytes, is there: its time has not come.
   absl::StatusOr<bool> IsLive(shard::Slot slot, std::string_view head_bytes) const;
 
-  // Creates or replaces the key of `entry`, which is as FindForWrite left it. With a new expiry
+  // Creates or replaces the key of `entry`, which is as FindForWrite left it. With an expiry
   // that has passed the key is gone instead. `value` must not point into `entry`. The entry must be
   // looked up again before further use.
   void StoreString(Entry& entry, std::string_view value, std::optional<int64_t> expire_ms);
@@ -210,7 +227,8 @@ class Keyspace {
   absl::Status Attach(std::string_view key, bool replaces, Collection& collection);
   // The payload that `from` would have in partition `to`.
   absl::StatusOr<std::string_view> PayloadIn(Partition to, Entry& from);
-  absl::Status Transfer(Entry& from, Entry& to);
+  // The new key gets the type and the times of `head`.
+  absl::Status Transfer(Entry& from, Entry& to, const Head& head);
   // Returns the head of `from` with the times that it must have in the group of `to`. It may delete
   // expired fields, and look `from` up again.
   absl::StatusOr<Head> CarriedHead(Entry& from, const Entry& to);

@@ -160,8 +160,7 @@ absl::Status Keyspace::Copy(Entry& from, Entry& to) {
   return absl::OkStatus();
 }
 
-absl::Status Keyspace::Transfer(Entry& from, Entry& to) {
-  KDB_ASSIGN_OR_RETURN(const Head head, CarriedHead(from, to));
+absl::Status Keyspace::Transfer(Entry& from, Entry& to, const Head& head) {
   std::string_view payload;
   if (!from.is_string() && from.partition_ == to.partition_) {
     payload = std::exchange(from.head_.payload, {});
@@ -174,23 +173,25 @@ absl::Status Keyspace::Transfer(Entry& from, Entry& to) {
 }
 
 absl::Status Keyspace::Rename(Entry& from, Entry& to) {
+  KDB_ASSIGN_OR_RETURN(const Head head, CarriedHead(from, to));
   Tell(redis::kNewKeyEvents, "new", to);
   Tell(redis::kGenericEvents, "rename_from", from);
   Tell(redis::kGenericEvents, "rename_to", to);
-  return Transfer(from, to);
+  return Transfer(from, to, head);
 }
 
 absl::Status Keyspace::Move(Entry& from, Entry& to) {
+  KDB_ASSIGN_OR_RETURN(const Head head, CarriedHead(from, to));
   Tell(redis::kNewKeyEvents, "new", to);
   Tell(redis::kGenericEvents, "move_from", from);
   Tell(redis::kGenericEvents, "move_to", to);
-  return Transfer(from, to);
+  return Transfer(from, to, head);
 }
 
 absl::Status Keyspace::Swap(Entry& a, Entry& b) {
   for (const Entry* entry : {&a, &b}) work_.Hold(entry->length());
-  if (!a.found_) return b.found_ ? Transfer(b, a) : absl::OkStatus();
-  if (!b.found_) return Transfer(a, b);
+  if (!a.found_) return b.found_ ? Transfer(b, a, b.head_) : absl::OkStatus();
+  if (!b.found_) return Transfer(a, b, a.head_);
   KDB_ASSIGN_OR_RETURN(const std::string_view for_b, PayloadIn(b.partition_, a));
   KDB_ASSIGN_OR_RETURN(const std::string_view for_a, PayloadIn(a.partition_, b));
   Store(b, for_b, a.head_);

@@ -33,6 +33,7 @@ class Collection {
 
   virtual uint64_t size() const { return tree_.size(); }
   bool empty() const { return tree_.size() == 0; }
+  shard::Slot slot() const { return entry_.partition().slot; }
   // Tells this value from those that replace it. It is 0 until the value outgrows its head.
   uint64_t generation() const { return tree_.generation(); }
   void Clear() { tree_.Erase(0, tree_.size()); }
@@ -44,8 +45,6 @@ class Collection {
 
  protected:
   Collection(Work& work, Type type) : work_(work), tree_(work), type_(type) {}
-
-  shard::Slot slot() const { return entry_.partition().slot; }
 
   Work& work_;
   Tree tree_;

@@ -56,7 +56,7 @@ void Hash::OpenFields(const FieldTimes& times) {
   const Environment& env = work_.env();
   const int64_t until =
       std::min(time_map_.Inverse().ApplyToEdge(HiddenUntil(env, slot())), INT64_MAX - 1);
-  // A run compares the first field that it shows with what it hides in other groups.
+  // A run compares the first field that it shows with the times of its other groups.
   const bool notes_shown = GroupTimesOf(env) != nullptr;
   if (times_.first_ms > until) {
     if (notes_shown) Expired(env, slot(), time_map_.Apply(times_.first_ms));
@@ -162,7 +162,7 @@ void Hash::RemoveAt(uint64_t rank) {
 void Hash::RemoveFirstExpired() { RemoveAt(RankAt(0)); }
 
 void Hash::SetExpiryAt(uint64_t rank, std::optional<int64_t> expire_ms) {
-  if (expire_ms && IsPast(work_.env(), *expire_ms)) return RemoveAt(rank);
+  if (expire_ms && IsPast(work_.env(), slot(), *expire_ms)) return RemoveAt(rank);
   expire_ms = TimeToStore(work_.env(), expire_ms);
   if (expire_ms) expire_ms = time_map_.Preimage(*expire_ms);
   StoredField stored = DecodeField(tree_.At(rank).value);

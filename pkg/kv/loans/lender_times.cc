@@ -10,8 +10,8 @@
 namespace kdb::kv {
 namespace {
 
-// For log times that a run lifts, so that one wrong clock does not spread, and for those whose
-// calendars differ.
+// This limits the skew of log times that a run lifts, so that one wrong clock does not spread. It
+// also applies if the calendars differ.
 constexpr int64_t kMaxSharedSkewMs = 1000;
 
 // The lender answered during the attempt, so at most `patience_ms` ago.
@@ -38,8 +38,8 @@ bool LenderTimes::AddLend(const wire::Parcel& parcel) {
   }
   // If the calendars differ, what looks like a late answer may be the home's lead.
   const int64_t late_ms = lender.calendar.value_or(calendar_) == calendar_ ? run_.patience_ms : 0;
-  const bool shares_any = keeps_times_ && lender.calendar == calendar_;
-  if (IsWithin(parcel.log_time_ms - now_ms_, shares_any ? kMaxWallSkewMs : kMaxSharedSkewMs,
+  const bool same_calendar = keeps_times_ && lender.calendar == calendar_;
+  if (IsWithin(parcel.log_time_ms - now_ms_, same_calendar ? kMaxWallSkewMs : kMaxSharedSkewMs,
                late_ms)) {
     last_lend_ms_ = std::max(last_lend_ms_, parcel.log_time_ms);
     return true;
