@@ -26,6 +26,7 @@ bool Company::Conflicts(const Member& member, Locking locking) const {
 bool Draft::HasRoomFor(const Member& member, Locking its_locking) const {
   if (members.empty()) return true;
   if ((locking == Locking::kSlots) != (its_locking == Locking::kSlots) ||
+      members.front().WaitsForExpiry() != member.WaitsForExpiry() ||
       members.size() >= std::min(max_ops, member.max_company) ||
       bytes + member.op->bytes() > kMaxBytes) {
     return false;

@@ -49,7 +49,7 @@ struct Draft {
   bool IsChainedWith(const Member& member) const {
     return chained || (company.HasClient(member) && member.op->order->NeedsChain(*member.op));
   }
-  // A round never locks both keys and slots.
+  // A round never locks both keys and slots. Either all of its ops wait for expiry, or none does.
   bool HasRoomFor(const Member& member, Locking its_locking) const;
   void Add(Member member, Locking its_locking, const std::vector<uint64_t>& its_groups);
   // Returns the key whose owner should be the home. `load` counts the rounds that run at a slot's

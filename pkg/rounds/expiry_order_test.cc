@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "pkg/rounds/cluster_fixture_test.h"
+#include "pkg/rounds/draft.h"
 
 namespace kdb::rounds {
 namespace {
@@ -30,10 +31,21 @@ TEST_F(ExpiryOrderTest, ATransactionWaitsUntilEqualTimesHaveComeInAllGroups) {
   ExpectNothingOpen();
 }
 
-TEST_F(ExpiryOrderTest, AfterTwoRefusalsEachKeyExpiresByItsOwnGroup) {
+TEST_F(ExpiryOrderTest, AfterFiveRefusalsEachKeyExpiresByItsOwnGroup) {
   ExpireOneOfTwo(800);
   EXPECT_EQ(Await(SendTransaction({{"EXISTS", a_}, {"EXISTS", c_}})), "*2 :1 :0");
   ExpectNothingOpen();
+}
+
+TEST_F(ExpiryOrderTest, AnOpThatHasGivenUpSharesNoRoundWithOneThatWaits) {
+  routing::ShardOp op;
+  op.command = redis::FindCommand("multi");
+  Member tired(op);
+  tired.disagreements = Member::kRefusalsForExpiry;
+  Draft draft(Locking::kSlots);
+  draft.Add(tired, Locking::kSlots, {1, 2});
+  EXPECT_TRUE(draft.HasRoomFor(tired, Locking::kSlots));
+  EXPECT_FALSE(draft.HasRoomFor(Member(op), Locking::kSlots));
 }
 
 }  // namespace

@@ -45,13 +45,14 @@ struct Member {
   static constexpr uint32_t kAttemptsAtOnce = 2;
   // After this many refusals of its runs, the op no longer waits until its groups agree on which
   // keys have expired. With clocks that differ, it might wait for ever.
-  static constexpr uint32_t kRefusalsForExpiry = 2;
+  static constexpr uint32_t kRefusalsForExpiry = 5;
   // An op with more keys locks slots, because each read of a lender loads the list of locked keys.
   static constexpr size_t kMaxLockedKeys = 4000;
 
   // The op is not answered.
   explicit Member(routing::ShardOp& op);
   void NeedSlots() { keys = {}; }
+  bool WaitsForExpiry() const { return disagreements < kRefusalsForExpiry; }
 
   routing::ShardOp* op;
   shard::KeySet keys;             // empty: it needs locks on its slots
@@ -62,7 +63,7 @@ struct Member {
   uint32_t runs = 0;              // in which it has missed something
   int64_t steps = 0;              // of those runs together
   uint32_t restarts = 0;          // of rounds that could not get a slot that it had missed
-  uint32_t disagreements = 0;     // runs that were refused because their groups differed
+  uint32_t disagreements = 0;     // refused runs that had asked for expiry in order
   size_t max_company = SIZE_MAX;  // the most ops that its next round may have
   Clock::Duration patience = std::chrono::seconds(1);  // of its next round
   Clock::Duration not_before{};

@@ -223,7 +223,7 @@ void Round::OnRefused(wire::LoanCode code, std::span<const wire::MovedSlot> move
     case wire::LoanCode::kGone:
       return RestartLate();
     case wire::LoanCode::kLevel:
-      for (Member& member : members_) ++member.disagreements;
+      for (Member& member : members_) member.disagreements += expires_in_order_ ? 1 : 0;
       return Restart(kPauseAfterError);
     case wire::LoanCode::kTooLarge:
       return FailOrHalve(kTooLargeReply, routing::ReplyKind::kTooLarge);

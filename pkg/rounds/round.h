@@ -188,6 +188,7 @@ class Round : public std::enable_shared_from_this<Round> {
   size_t pending_ = 0;                  // lends, fetches or returns without an answer
   uint32_t waits_ = 0;                  // in a row
   bool missed_ = false;                 // the home has a hold, and the round never waits again
+  bool expires_in_order_ = false;       // the last run has asked for that
   std::string results_;                 // the committed run's BatchReply
   std::vector<wire::Result> executed_;  // one for each member; they point into results_
 };

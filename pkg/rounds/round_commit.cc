@@ -35,10 +35,6 @@ std::string_view LimitReached(const Member& member) {
   return member.runs >= Round::kMaxRuns ? kTooManyRunsReply : std::string_view();
 }
 
-bool HasWaitedForExpiry(const Member& member) {
-  return member.disagreements >= Member::kRefusalsForExpiry && !KDB_MUTANT(round_waits_for_ever);
-}
-
 void AddAllSlots(Member& member, routing::Router& router) {
   for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
     if (router.OwnerOf(slot) != 0) member.slots.set(slot);
@@ -84,8 +80,9 @@ void Round::SendRun() {
       .parcels = {parcels_.begin(), parcels_.end()}};
   if (missed_) run.claimant.id = 0;
   if (view.level >= kOrderLevel) run.proxy_level = kPatternLevel;
-  run.expires_in_order =
-      view.level >= wire::kExpiryOrderLevel && std::ranges::none_of(members_, HasWaitedForExpiry);
+  run.expires_in_order = expires_in_order_ =
+      view.level >= wire::kExpiryOrderLevel &&
+      (std::ranges::all_of(members_, &Member::WaitsForExpiry) || KDB_MUTANT(round_waits_for_ever));
   if (locks_keys()) {
     run.keys = RequestFor(KeysOfHome());
     run.clients = NumberClients();

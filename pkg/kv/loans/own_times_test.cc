@@ -88,6 +88,27 @@ TEST_F(OwnTimeTest, AWriteKeepsAKeyThatOnlyAnotherGroupWouldHide) {
   EXPECT_EQ(InRound(TransactionOp({"EXPIRE {a}n 0", "EXISTS {a}n {h}k"})), "*2\r\n:1\r\n:0\r\n");
 }
 
+TEST_F(OwnTimeTest, AnAbsoluteTimeIsPastOnlyByTheKeysOwnGroup) {
+  a_.Run("SET {a}old v");
+  a_.Run("HSET {a}h expire v getex v");
+  home_.log.now_ms += 900;
+  const std::string at = std::to_string(kNoon + 500);
+  InRound(TransactionOp({"SET {a}new v PXAT " + at, "PEXPIREAT {a}old " + at,
+                         "HPEXPIREAT {a}h " + at + " FIELDS 1 expire",
+                         "HGETEX {a}h PXAT " + at + " FIELDS 1 getex",
+                         "HSETEX {a}h PXAT " + at + " FIELDS 1 setex v", "GET {h}k"}));
+  EXPECT_EQ(a_.Read("EXISTS {a}new {a}old"), ":2\r\n");
+  EXPECT_EQ(a_.Read("HLEN {a}h"), ":3\r\n");
+  EXPECT_EQ(InRound(TransactionOp({"PTTL {a}new", "HPTTL {a}h FIELDS 1 setex", "GET {h}k"})),
+            "*3\r\n:1\r\n*1\r\n:1\r\n$-1\r\n");
+
+  EXPECT_EQ(
+      InRound(TransactionOp({"PEXPIRE {a}old -1", "HPEXPIRE {a}h 0 FIELDS 1 expire",
+                             "HGETEX {a}h PX 0 FIELDS 1 getex", "HSETEX {a}h PX 0 FIELDS 1 setex v",
+                             "EXISTS {a}old {a}h {h}k"})),
+      "*5\r\n:1\r\n*1\r\n:2\r\n*1\r\n$1\r\nv\r\n:1\r\n:0\r\n");
+}
+
 TEST_F(OwnTimeTest, ANewTimeToLiveLastsInEveryGroup) {
   a_.log.now_ms += 900;
   InRound(TransactionOp({"SET {a}k v PX 100", "SET {b}k v PX 100", "SET {h}k v PX 100"}));
@@ -108,7 +129,7 @@ TEST_F(OwnTimeTest, ADeadlineCountsInTheHomesTime) {
 TEST_F(OwnTimeTest, ARunThatAsksForItSeesEqualTimesExpireTogether) {
   in_order_ = true;
   a_.Run("SET {a}k v PX 500");
-  a_.Run("SET {a}later v PX 501");
+  a_.Run("SET {a}later v PX 601");
   a_.Run("HSET {a}h first v due v kept v");
   a_.Run("HPEXPIRE {a}h 1 FIELDS 1 first");
   a_.Run("HPEXPIRE {a}h 500 FIELDS 1 due");
@@ -120,7 +141,8 @@ TEST_F(OwnTimeTest, ARunThatAsksForItSeesEqualTimesExpireTogether) {
     EXPECT_EQ(InRound(TransactionOp({"HLEN {a}h", "GET {h}k"})), kWaitsForExpiry);
   }
   EXPECT_EQ(InRound("EXISTS {a}later {h}k"), ":1\r\n");
-  EXPECT_EQ(InRound("EXISTS {a}k {h}other"), ":1\r\n");
+  // The home may have deleted a key that was due at the same time.
+  EXPECT_EQ(InRound("EXISTS {a}k {h}deleted"), kWaitsForExpiry);
   a_.log.now_ms += 499;
   EXPECT_EQ(InRound("EXISTS {a}k {h}k"), ":0\r\n");
 }

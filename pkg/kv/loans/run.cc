@@ -14,6 +14,7 @@
 #include "pkg/base/status.h"
 #include "pkg/exec/budget.h"
 #include "pkg/exec/keyspace/database.h"
+#include "pkg/exec/keyspace/keyspace.h"
 #include "pkg/exec/outbox.h"
 #include "pkg/exec/scripting/script_runner.h"
 #include "pkg/exec/scripting/script_time.h"
@@ -293,7 +294,9 @@ absl::Status RunExecutor::RunOps(wire::Batch& batch, wire::BatchReplyBuilder& re
     if (!steps_.empty()) steps_[i] = stopped ? wire::kOutOfSteps : env.usage.steps;
     // A hidden key may belong to the group that holds it.
     expiry_differs_ |= times_.HidesHeldKey(newest_hidden_ms, env.now_ms);
-    expiry_differs_ |= run_.expires_in_order && borrowing.earliest_shown_ms <= newest_hidden_ms &&
+    // Another group may have hidden or deleted a key with the same expiry time.
+    expiry_differs_ |= run_.expires_in_order &&
+                       borrowing.earliest_shown_ms <= exec::HiddenUntil(env) &&
                        !KDB_MUTANT(run_splits_equal_times);
     KDB_RETURN_IF_ERROR(status);
   }

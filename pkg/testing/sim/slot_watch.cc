@@ -280,18 +280,22 @@ void SlotWatch::CheckHeld(uint64_t gid, shard::Slot slot, const Seen& now, uint6
 }
 
 // A slot is stopped from its freeze until its target owns it. The target answers `own` before its
-// engine has the entry, so the catalog may know first.
+// engine has the entry, so the catalog may know first. The late freeze of an attempt that was given
+// up is no handover, and can meet that of another move until the mover thaws it.
 void SlotWatch::CheckHandovers(uint64_t gid) const {
-  std::map<uint64_t, size_t> stopped;  // by target
+  std::map<std::pair<uint64_t, uint64_t>, std::vector<shard::Slot>> stopped;  // by target and move
   for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
     const Seen& seen = groups_.at(gid).slots[slot];
     const bool on_its_way = seen.record.state == SlotState::kMoved &&
                             std::max(holders_[slot].epoch, EpochInCatalog(slot)) <= seen.held_epoch;
-    if (seen.record.state == SlotState::kFrozen || on_its_way) ++stopped[seen.record.peer];
+    if (seen.record.state == SlotState::kFrozen || on_its_way) {
+      stopped[{seen.record.peer, seen.record.move}].push_back(slot);
+    }
   }
-  for (const auto& [target, slots] : stopped) {
-    KDB_CHECK(slots <= portion_slots, "the handover from group {} to {} stops {} slots, not {}",
-              gid, target, slots, portion_slots);
+  for (const auto& [handover, slots] : stopped) {
+    KDB_CHECK(slots.size() <= portion_slots,
+              "the handover from group {} to {} stops over {} slots: {}", gid, handover.first,
+              portion_slots, shard::FormatSlots(slots));
   }
 }
 

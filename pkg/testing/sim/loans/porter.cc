@@ -147,12 +147,14 @@ void Porter::JudgeTwins(Troubles::Time began, const std::vector<resp::Reply>& va
   if (values.at(0).text == values.at(1).text) return;
   const size_t gone = values[0].text.empty() ? 0 : 1;
   const auto written = stock_.twin_writes.find(values[1 - gone].text);
-  if (!values[gone].text.empty() || !world_.log_times_parted ||
+  // "A cross-shard transaction waits at least 100 ms until its groups agree."
+  const bool has_waited = world_.loop.Now() - began >= std::chrono::milliseconds(100);
+  if (!values[gone].text.empty() || !(has_waited || world_.log_times_parted) ||
       written == stock_.twin_writes.end()) {
     return world_.Problem(fmt::format("two keys that expire together differ: '{}' and '{}'",
                                       values[0].text, values[1].text));
   }
-  // Groups whose log times have parted expire their keys apart, each by its own clocks.
+  // Each key must still have lasted its TTL, by its own group's clocks.
   TtlWrite write = written->second;
   write.slots = {shard::SlotOf(stock_.twins[gone])};
   write.answered = world_.loop.Now();
