@@ -45,7 +45,7 @@ TEST_F(RoundsTest, ALoanWithoutADecisionAndAHoldAreDropped) {
     EXPECT_EQ(target.Run("SET " + key + " v"), "+OK\r\n");
 }
 
-TEST_F(RoundsTest, TheHomeLiftsTheRevAndLogTimeOfTheRestoredLender) {
+TEST_F(RoundsTest, TheHomeLiftsTheRevButNotTheLogTimeOfTheRestoredLender) {
   cluster_.group(2).lag_ms = -900;
   Write(2, "v", 50);
   Commit();
@@ -56,7 +56,7 @@ TEST_F(RoundsTest, TheHomeLiftsTheRevAndLogTimeOfTheRestoredLender) {
   ASSERT_TRUE(Fill(repository_, Find().value(), replay_, target, plan).ok());
   const kv::ShardStats home = cluster_.group(2).state->stats();
   EXPECT_GE(target.group(1).state->stats().rev, home.rev);
-  EXPECT_GE(target.group(1).state->stats().log_time_ms, home.log_time_ms);
+  EXPECT_LT(target.group(1).state->stats().log_time_ms, home.log_time_ms);
 }
 
 TEST_F(RoundsTest, AResumedRestoreReplaysTheHomeAgain) {

@@ -19,6 +19,7 @@ using Progress = metapb::MoveProgress;
 
 constexpr std::chrono::seconds kShortPatience{10};  // with a silent target
 constexpr size_t kSmallOpDivisor = 4;
+constexpr int kMostSlowAnswers = 4;  // to the question for the target's time
 // An op that met an election took long, but was no work.
 constexpr std::chrono::milliseconds kLongestPause{200};
 constexpr std::chrono::microseconds kFirstLoanPause{100};
@@ -262,6 +263,11 @@ void MoveAttempt::Seal() {
     return Finish(
         Obstacle{Progress::SOURCE, "a new attempt, because the expiry pause has changed"});
   }
+  if (pad_ && pad_->lag_to_await().count() > 0) {
+    in_freeze_.Renew();
+    parts_.executor.PostAfter(freeze_limit_ + pad_->lag_to_await(),
+                              in_freeze_.Guard([this] { OnMissedFreeze(); }));
+  }
   phase_ = Phase::kSealed;
   Send(seal_);
   if (KDB_MUTANT(hand_over_before_seal)) HandOver();
@@ -273,7 +279,8 @@ void MoveAttempt::OnSealed(int64_t sent_ms, int64_t target_ms) {
   if (!pad_) return AwaitAddedTime(target_ms);
   const std::optional<std::chrono::milliseconds> pause = pad_->PauseAfterSeal(sent_ms, target_ms);
   if (!pause) return HandOver();
-  if (pad_->outgrown() || *pause > freeze_limit_ / 2) {
+  const bool jumped = *pause > pad_->lag_to_await() + freeze_limit_ / 2;
+  if (pad_->outgrown() || (jumped && !KDB_MUTANT(jump_prolongs_freeze))) {
     return Finish(Obstacle{
         Progress::TARGET,
         fmt::format("group {}, whose clock or delay has changed during the attempt", portion_.to)});
@@ -335,6 +342,11 @@ void MoveAttempt::OnAnswer(const absl::StatusOr<routing::ImportSender::Answer>& 
   const int64_t target_ms = answer->log_time_ms;
   if (phase_ == Phase::kAsking) {
     target_lead_ms_ = target_ms - sent_ms;
+    return Ask();
+  }
+  // The question's delay would become part of the pad, and so of the freeze.
+  if (phase_ == Phase::kComparing && clock_ && took > 2 * portion_.margin &&
+      ++slow_answers_ < kMostSlowAnswers) {
     return Ask();
   }
   const int64_t expected_ms = target_ms + skew_ms_;

@@ -16,12 +16,12 @@
 
 #include "absl/functional/any_invocable.h"
 #include "pkg/base/clock.h"
+#include "pkg/kv/moves/move_pad.h"
 #include "pkg/kv/moves/pass_reader.h"
 #include "pkg/obs/metrics.h"
 #include "pkg/routing/import_sender.h"
 #include "pkg/server/moves/backlog_control.h"
 #include "pkg/server/moves/move_pacer.h"
-#include "pkg/server/moves/move_pad.h"
 #include "pkg/server/moves/move_source.h"
 #include "pkg/server/moves/step_log.h"
 #include "proto/meta.pb.h"
@@ -90,6 +90,9 @@ class MoveAttempt {
   uint64_t keys_sent() const { return keys_sent_; }
   uint64_t bytes_sent() const { return bytes_sent_; }
   const std::string& furthest() const { return furthest_; }
+  std::chrono::milliseconds NextMargin() const {
+    return pad_ ? pad_->NextMargin() : portion_.margin;
+  }
   // Tells why the running attempt cannot hand its slots over yet.
   const Obstacle& obstacle() const { return obstacle_; }
   // How long the target has left an op unanswered, counted from its last answer.
@@ -131,8 +134,8 @@ class MoveAttempt {
   void AwaitLoans(Clock::Duration pause);
   void AwaitNoted(raft::Index index, Clock::Duration pause);
   void Seal();
-  // `target_ms` is the target's answer to the seal, in the source's log time. The second function
-  // is for an attempt without a pad.
+  // `target_ms` is the target's answer to the seal, in the source's log time. AwaitAddedTime is
+  // for an attempt without a pad.
   void OnSealed(int64_t sent_ms, int64_t target_ms);
   void AwaitAddedTime(int64_t target_ms);
   void HandOver();
@@ -159,9 +162,10 @@ class MoveAttempt {
   raft::Index attempt_ = 0;      // the index of its first export, by which the target knows it
   raft::Index last_export_ = 0;  // by which the source knows it
   std::optional<wire::SourceClock> clock_;  // nullopt: the target converts no times
-  std::optional<MovePad> pad_;              // nullopt below kOwnTimeLevel
+  std::optional<kv::MovePad> pad_;          // nullopt below kOwnTimeLevel
   int64_t skew_ms_ = 0;  // with a pad: the target's answers were this far behind at first
-  wire::Import seal_;    // the last one
+  int slow_answers_ = 0;
+  wire::Import seal_;  // the last one
   // For an attempt without a pad. These two estimates include the time that the ops were on their
   // way.
   int64_t target_lead_ms_ = 0;       // of the target's log time, unconverted

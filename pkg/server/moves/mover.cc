@@ -22,7 +22,6 @@ constexpr int kRestPerFreeze = 3;  // the rest between two freezes, in durations
 constexpr milliseconds kLongestThaw{250};
 // A pad exceeds the target's lead by this much, and a freeze lasts up to this much longer.
 constexpr milliseconds kFirstMargin{10};
-constexpr int kMostMarginDoublings = 6;
 
 // The engine compresses and does not count what is still in memory, so this is a rough guess.
 uint64_t KeysPerPortion(const kv::ShardState& state, const kv::AllCounts& counts,
@@ -217,9 +216,7 @@ void Mover::StartAttempt(const MoveFacts& facts, const kv::ShardState::SlotsView
       continue;
     }
     const milliseconds freeze_limit = options_.freeze_limit * (1 << misses);
-    const milliseconds margin =
-        std::min(kFirstMargin * (1 << std::min(history.missed_freezes, kMostMarginDoublings)),
-                 freeze_limit / 4);
+    const milliseconds margin = std::min(std::max(kFirstMargin, history.margin), freeze_limit / 4);
     attempt_ = std::make_unique<MoveAttempt>(
         MoveAttempt::Parts{options_, parts_.source, Sender(), parts_.executor, parts_.clock,
                            metrics_},
@@ -240,6 +237,7 @@ void Mover::EndAttempt(const std::optional<Obstacle>& obstacle) {
   History& history = history_[id];
   history.bytes_sent += attempt->bytes_sent();
   history.furthest = obstacle ? attempt->furthest() : std::string();
+  history.margin = obstacle ? attempt->NextMargin() : milliseconds(0);
   frozen_since_ = attempt->frozen_since();
   if (!obstacle) {
     metrics_.slots.Increment(static_cast<double>(attempt->portion().slots.size()));

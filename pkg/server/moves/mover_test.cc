@@ -155,6 +155,8 @@ TEST_F(MoverTest, AJumpDuringAnAttemptEndsItAndDoesNotSpread) {
   ASSERT_TRUE(RunUntilItWaitsFor(MoveProgress::CLOCKS));
   EXPECT_THAT(group(1).steps, Not(Contains(Kind::kHandOver)));
   EXPECT_LE(group(2).state().stats().log_time_ms, group(2).LogNowMs());
+  loop_.RunFor(std::chrono::milliseconds(50));
+  EXPECT_EQ(group(1).Run({"SET", "a", "served"}), "+OK\r\n");
 }
 
 // Below kOwnTimeLevel, moves and rounds lift log times.

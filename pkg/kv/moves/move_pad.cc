@@ -1,11 +1,12 @@
-#include "pkg/server/moves/move_pad.h"
+#include "pkg/kv/moves/move_pad.h"
 
 #include <algorithm>
 
 #include "pkg/base/mutant.h"
 #include "pkg/exec/keyspace/expiry_pad.h"
+#include "pkg/exec/log_calendar.h"
 
-namespace kdb::server {
+namespace kdb::kv {
 namespace {
 
 // A calendar changes a pad by up to a thousandth, and each conversion rounds.
@@ -24,13 +25,18 @@ void MovePad::AddToBegin(wire::Import& begin) {
 
 bool MovePad::AddToSeal(const exec::ExpiryHold& hold, wire::Import& seal) {
   const int64_t sealed_ms = seal.log_time_ms;
-  if ((hold.Holds(sealed_ms) ? hold.start_ms : 0) != held_since_ms_) return false;
+  took_ms_ = sealed_ms - begun_ms_;
+  unproven_seals_ = 0;
   due_ms_ = sealed_ms + pad_ms_ + RoundingOfPad(pad_ms_);
-  // In a long attempt, a time that was distant and has no pad can come. Half is for calendars.
-  if (sealed_ms - begun_ms_ > -pad_ms_ * exec::ExpiryPad::kDistantPads / 2) {
-    due_ms_ = std::max(due_ms_, sealed_ms);
-  }
-  if (held_since_ms_ != 0) due_ms_ = held_since_ms_;
+  // In a long attempt, a key without a pad can expire at the source. The factor of 2 allows for
+  // calendars.
+  const bool is_long = took_ms_ > -pad_ms_ * exec::ExpiryPad::kDistantPads / 2;
+  lag_to_await_ms_ = is_long ? std::max<int64_t>(0, sealed_ms - due_ms_) : 0;
+  due_ms_ += lag_to_await_ms_;
+  // A hold keeps no key before its start, which a wrong clock can put into the future.
+  const bool holds = hold.Holds(sealed_ms) && hold.start_ms <= std::max(sealed_ms, due_ms_);
+  if ((holds ? hold.start_ms : 0) != held_since_ms_) return false;
+  if (holds) due_ms_ = held_since_ms_;
   seal.log_time_ms = seal.expired_until_ms = due_ms_;
   return true;
 }
@@ -45,4 +51,11 @@ std::optional<std::chrono::milliseconds> MovePad::PauseAfterSeal(int64_t sent_ms
   return std::chrono::milliseconds(due_ms_ - target_ms + 1);
 }
 
-}  // namespace kdb::server
+// Both groups may slew their log times, in opposite directions.
+std::chrono::milliseconds MovePad::NextMargin() const {
+  if (!outgrown()) return margin_;
+  return std::max(2 * margin_,
+                  std::chrono::milliseconds(2 * took_ms_ / exec::LogCalendar::kSlewDivisor));
+}
+
+}  // namespace kdb::kv

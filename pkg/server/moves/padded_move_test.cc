@@ -1,6 +1,4 @@
 // Moves between groups whose clocks differ shorten no TTL, and lift no log time.
-#include "pkg/server/moves/move_pad.h"
-
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -11,6 +9,8 @@ namespace {
 
 class PaddedMoverTest : public MoverTest {
  protected:
+  using MoverTest::MoverTest;
+
   // Runs `action` before the source logs its first freeze.
   void AtFreeze(std::function<void()> action) {
     group(1).before_step = [action = std::move(action)](const kv::MoveStep& step) mutable {
@@ -106,18 +106,35 @@ TEST_F(PaddedMoverTest, ALeadThatOutgrowsThePadStartsTheAttemptAgain) {
   EXPECT_GE(NumberAt(2, {"PTTL", "a"}), end_ms - TrueMs());
 }
 
-// The target lags by 100 ms, so times that are over 90 s away have no pad.
-TEST(MovePadTest, ALongAttemptWaitsForTimesThatWereDistant) {
-  for (const auto& [took_ms, due_ms] : {std::pair(1000, 1'000'911), {91'000, 1'091'000}}) {
-    MovePad pad(1'000'000, 999'900, std::chrono::milliseconds(10));
-    wire::Import begin{.log_time_ms = 1'000'000, .clock = wire::SourceClock()};
-    pad.AddToBegin(begin);
-    wire::Import seal{.log_time_ms = 1'000'000 + took_ms};
-    ASSERT_TRUE(pad.AddToSeal({}, seal));
-    EXPECT_EQ(seal.log_time_ms, due_ms);
-    EXPECT_EQ(pad.PauseAfterSeal(due_ms + 100, due_ms), std::chrono::milliseconds(1));
-    EXPECT_EQ(pad.PauseAfterSeal(due_ms + 101, due_ms + 1), std::nullopt);
-  }
+TEST_F(PaddedMoverTest, AHoldThatStartsInTheFutureHoldsUpNoMove) {
+  group(1).Run({"SET", "a", "v"});
+  group(1).Run({"kdb.sethold", "for", "60"}, "a");
+  const std::string start = std::to_string(group(1).LogNowMs() + 30'000);
+  group(1).Run({"kdb.sethold", "from", start}, "a");
+  loop_.RunFor(2 * FakeGroup::kCommitTime);
+  ASSERT_EQ(std::to_string(group(1).state().stats().hold.start_ms), start);
+  MoveAndTimeFreezeMs();
+  EXPECT_EQ(Counted("kdb_move_attempts_given_up_total"), 0);
+}
+
+class LongPaddedMoverTest : public PaddedMoverTest {
+ protected:
+  LongPaddedMoverTest() : PaddedMoverTest({.precious_bytes = 0}) {}
+};
+
+TEST_F(LongPaddedMoverTest, ACopyToALaggingTargetIsNotRepeated) {
+  group(1).clock.JumpWall(400);
+  group(1).Run({"SET", "a", "v"});
+  group(1).before_step = [this](const kv::MoveStep& step) {
+    group(2).down = step.kind == kv::MoveStep::Kind::kExport;
+  };
+  Plan(2, {"a"});
+  loop_.RunFor(std::chrono::seconds(200));
+  ASSERT_EQ(group(1).StateOf(slot_), kv::SlotState::kOwned);
+  group(2).down = false;
+  loop_.RunFor(std::chrono::seconds(3));
+  EXPECT_EQ(group(2).StateOf(slot_), kv::SlotState::kOwned);
+  EXPECT_EQ(Counted("kdb_move_attempts_given_up_total"), 0);
 }
 
 }  // namespace
