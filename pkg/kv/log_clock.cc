@@ -63,7 +63,7 @@ void LogClock::OnPeerClock(uint64_t peer, int64_t wall_ms, const raft::LogTimeRe
 
 LogClock::AnchorSample LogClock::SampleOf(const raft::LogTimeReading& anchor) const {
   if (anchor.ms <= 0 || anchor.ms > kMaxTimeMs || KDB_MUTANT(credit_ignores_anchors)) return {};
-  // An older anchor knows nothing of time that was lost since, and could jump over newer TTLs.
+  // An older anchor misses later corrections of log time, so it could shorten newer TTLs.
   const bool covers_log =
       std::pair(anchor.term, anchor.index) >= last_entry_ || KDB_MUTANT(old_anchor_is_proven);
   return {.offset_us = anchor.ms * 1000 - MonotonicUs(), .proven = anchor.term != 0 && covers_log};
@@ -113,12 +113,14 @@ void LogClock::Correct(int64_t elapsed_us, int64_t low_us, int64_t high_us) {
   const int64_t slew_us = elapsed_us / kSlewDivisor;
   const int64_t behind_us = base_mono_us_ + low_us - base_us_;
   const int64_t ahead_us = base_us_ - (base_mono_us_ + high_us);
+  // `high` may be the median. A lag behind it would be stepped when a missing member returns.
+  const int64_t lag_us = -ahead_us <= kStepUs && !KDB_MUTANT(lag_grows) ? -ahead_us : behind_us;
   if (behind_us > (KDB_MUTANT(small_lag_is_stepped) ? 0 : kStepUs)) {
     base_us_ += behind_us;
-  } else if (behind_us > 0) {
-    base_us_ += std::min(behind_us, slew_us);
   } else if (ahead_us > 0) {
     base_us_ -= std::min(ahead_us, slew_us);
+  } else if (lag_us > 0) {
+    base_us_ += std::min(lag_us, slew_us);
   }
 }
 

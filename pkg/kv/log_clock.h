@@ -5,10 +5,10 @@
 //
 // With m voters and q = m/2 + 1: `low` is the latest time that q known clocks have reached, `high`
 // the earliest that q known clocks have not passed. With all voters known (and m odd) both are the
-// median; with fewer they span what the median may be, and within that span log time runs freely.
-// Behind `low` by more than a second it steps to it; else it runs 1 per mille faster until it is
-// there. Ahead of `high` it runs 1 per mille slower: it never goes back, nor stands still. Until it
-// is right, a calendar tells which log time a wall time is.
+// median; with fewer they span what the median may be. Log time steps to `low` if it is over a
+// second behind. It runs 1 per mille faster while it is behind `low`, or at most a second behind
+// `high`. Ahead of `high` it runs 1 per mille slower: it never goes back, nor stands still. Until
+// it is right, a calendar tells which log time a wall time is.
 //
 // A new leader credits the time since the last entry once, before its first stamp. Each voter of a
 // majority answers with its anchor: an earlier leader's log time, plus the time since. An anchor is

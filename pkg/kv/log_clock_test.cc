@@ -130,6 +130,19 @@ TEST_F(LogClockTest, AMinorityOfFiveMovesNothing) {
   EXPECT_EQ(Run(10'000), 0);
 }
 
+TEST_F(LogClockTest, ALeaderWhoseClocksDriftBuildsUpNoLagWhileAMemberIsDown) {
+  log_clock_.Start(kTrueNoon, 3);
+  peers_ = {0};
+  // The leader's clocks lose 0.05 %, so the right clock gains on them.
+  while (peers_[0] < 3000) {
+    ++peers_[0];
+    Run(2000);
+  }
+  const int64_t before_ms = Run(100);
+  peers_.push_back(peers_[0]);
+  EXPECT_EQ(Run(100), before_ms);
+}
+
 TEST_F(LogClockTest, RunsFreelyWhereTheMedianMayBe) {  // two of five are down
   log_clock_.Start(kTrueNoon + 2000, 5);
   peers_ = {3000, 5000};

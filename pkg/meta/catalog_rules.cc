@@ -386,7 +386,7 @@ metalog::Result ApplyCommand(const metalog::Command& command, uint64_t index,
 
 // Not the newest level: members of an earlier release apply what they know.
 uint32_t LevelOf(const metalog::Command& command) {
-  // A recovered catalog with backups is finalized, and the raise is logged before `recover`.
+  // `recover` needs no such level: a catalog with backups is finalized, so its raise comes first.
   if (command.has_note_backup()) return kBackupNoteLevel;
   if (command.has_set_balance() || command.has_start_balance_move() ||
       !command.set_groups().goal().empty() || command.recover().catalog().has_balance()) {

@@ -409,7 +409,7 @@ void Driver::NoteLeadership() {
   observer_.OnLeadership(now.role, now.term, now.leader);
 }
 
-// If the log does not know that entry's term, this term stands in: no anchor is that new.
+// If the last entry's term is unknown, the current term is used, so no anchor counts as proven.
 void Driver::NoteElection() {
   const raft::Index last = raft_.Status().term_start - 1;
   options_.log_time->OnElected(cache_.TermAt(last).value_or(raft_.term()), last);

@@ -9,8 +9,8 @@ namespace {
 
 constexpr char kLogTimeInDoubt[] =
     "the shard's replicated clock may be behind, because the clocks of the reachable members "
-    "disagree and no member has a proven anchor. Keys that get a TTL now may expire early: start "
-    "the missing members, and check the time synchronization";
+    "disagree and no member knows how long the shard had no leader. Keys that get a TTL now may "
+    "expire early: start the missing members, and check the time synchronization";
 
 std::string Describe(int64_t ahead_ms) {
   // It comes back by 1 per mille.
@@ -49,8 +49,8 @@ void LogTimeWatch::Look() {
     logger_->info("the shard's replicated clock is correct again, or another member leads");
   if (was_right) logger_->warn("{}", trouble);
   // No credit passes the clocks, so the next leader goes on from the last entry. Keys then expire
-  // later by the time that is lost. A rescue finds the calendar in the
-  // tick, even if no client writes. The last tick says that the calendar has ended.
+  // later by the time that is lost. A rescue finds the calendar in the tick, even if no client
+  // writes. The last tick says that the calendar has ended.
   const std::string stamp = kv::EncodeBatchStamp({.right_from_ms = calendar->right_from_ms()});
   proposer_.Propose(kv::EntryKind::kTick, stamp, [](const absl::StatusOr<Payload>&) {});
 }

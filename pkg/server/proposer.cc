@@ -44,7 +44,8 @@ void Proposer::ProposeTogether(std::vector<Proposal> proposals) {
   for (Proposal& each : proposals) each.done(CannotPropose());
 }
 
-// Entries of earlier leaders, moves, runs and returns all may carry log time past this clock.
+// Entries of earlier leaders and restores may carry log time past this clock. Below kOwnTimeLevel,
+// so may moves, runs and returns.
 void Proposer::FollowStateLocked() {
   if (leads_in_ != 0 && state_ != nullptr) log_clock_.NotBefore(state_->applied_log_time_ms());
 }
@@ -68,6 +69,7 @@ void Proposer::ProposeOrHoldLocked(kv::EntryKind kind, std::string_view body, st
 void Proposer::ProposeLocked(kv::EntryKind kind, std::string_view body, std::string_view rest,
                              raftnode::ProposeDone done) {
   const int64_t stamp = leads_in_ != 0 ? log_clock_.Now() : 0;
+  stamped_in_doubt_ |= leads_in_ != 0 && !log_clock_.Trusted();
   node_->ProposeInTerm(leads_in_, Payload(kv::EncodeEntry(kind, stamp, body, rest)),
                        std::move(done));
 }
@@ -143,6 +145,7 @@ int64_t Proposer::AnchorTimeMs(raft::Term term) {
 
 bool Proposer::InDoubt() {
   MutexLock lock(mu_);
+  if (std::exchange(stamped_in_doubt_, false)) return true;
   if (leads_in_ == 0 || !log_clock_.Synced()) return false;
   log_clock_.Now();
   return !log_clock_.Trusted();

@@ -62,7 +62,8 @@ class Proposer {
   // Log time for the members' anchors. 0 unless this member leads in `term`, and its log time is
   // kv::LogClock::Trusted.
   int64_t AnchorTimeMs(raft::Term term);
-  // Whether this leader serves with a log time that is not trusted.
+  // Whether this leader's log time is not trusted, or an entry has got such a stamp since the last
+  // call.
   bool InDoubt();
   // For wall times of clients, as LogClock says; nullopt: this leader is not Synced.
   std::optional<exec::LogCalendar> Calendar();
@@ -91,6 +92,7 @@ class Proposer {
   uint32_t holds_ ABSL_GUARDED_BY(mu_) = 0;       // counts them
   std::vector<Proposal> held_ ABSL_GUARDED_BY(mu_);
   size_t held_bytes_ ABSL_GUARDED_BY(mu_) = 0;
+  bool stamped_in_doubt_ ABSL_GUARDED_BY(mu_) = false;
 };
 
 }  // namespace kdb::server

@@ -39,6 +39,22 @@ TEST(ProposerTest, ProposesOnlyForTheTermThatItIsToldToLead) {
   EXPECT_THAT(node.terms, ElementsAre(0, 3, 0));
 }
 
+TEST(ProposerTest, ADoubtThatEndsBeforeTheNextLookIsStillReported) {
+  testing::SimLoop loop(1);
+  const testing::FakeClock clock(loop, 1'700'000'000'000);
+  RecordingNode node;
+  Proposer proposer(clock);
+  proposer.SetNode(&node, nullptr);
+  proposer.SetVoters({1, 2, 3});
+  proposer.StartLeading(3, 7);
+  proposer.OnPeerClock(2, clock.WallMillis() - 60'000, {});
+  proposer.Propose(kv::EntryKind::kTick, {}, [](const absl::StatusOr<Payload>&) {});
+  proposer.OnPeerClock(3, clock.WallMillis(), {});
+  loop.RunFor(std::chrono::milliseconds(10));
+  EXPECT_TRUE(proposer.InDoubt());
+  EXPECT_FALSE(proposer.InDoubt());
+}
+
 // A run or a return sets log time to that of another group, which may be ahead.
 TEST(ProposerTest, ItsClockRunsOnFromALogTimeThatAnEntryHasLifted) {
   testing::SimLoop loop(1);

@@ -9,8 +9,10 @@
 namespace kdb::server {
 namespace {
 
-// The rates of two machines' clocks differ by at most one part in so many, as for leases.
+// The rates of two machines' clocks differ by at most 10 %, as for leases.
 constexpr int64_t kRateErrorDivisor = 10;
+// One reading sets an anchor back by at most this much, however long it was under way.
+constexpr int64_t kMostSetBackUs = 50'000;
 
 bool IsPossibleTime(int64_t ms) { return ms >= 0 && ms <= kv::LogClock::kMaxTimeMs; }
 
@@ -26,11 +28,11 @@ void Anchor::Renew(const raft::LogTimeReading& reading, const MachineTime& now) 
   next.log_time_us_ = reading.ms * 1000;
   next.taken_ = {now.boot_id, now.since_boot_us, PossibleTime(now.wall_ms)};
   const std::optional<int64_t> passed_us = PassedUs(now);
-  // The leader's clock went on while a slow message was under way.
+  // A delayed message must not set the anchor far back.
   if (reading.term == term_ && passed_us && !KDB_MUTANT(late_message_sets_anchor_back)) {
     next.index_ = std::max(next.index_, index_);
-    next.log_time_us_ =
-        std::max(next.log_time_us_, log_time_us_ + *passed_us - *passed_us / kRateErrorDivisor);
+    const int64_t set_back_us = std::min(*passed_us / kRateErrorDivisor, kMostSetBackUs);
+    next.log_time_us_ = std::max(next.log_time_us_, log_time_us_ + *passed_us - set_back_us);
   }
   *this = next;
 }

@@ -32,7 +32,7 @@ absl::StatusOr<Anchor> AnchorFile::Read() const {
   if (absl::IsNotFound(body.status())) return Anchor();
   KDB_RETURN_IF_ERROR(body.status());
   const std::optional<Anchor> anchor = Anchor::Decode(*body);
-  if (!anchor) return absl::DataLossError(fmt::format("{}: the content is no anchor", path_));
+  if (!anchor) return absl::DataLossError(fmt::format("{}: not a valid anchor", path_));
   return *anchor;
 }
 

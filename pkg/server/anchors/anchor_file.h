@@ -1,4 +1,4 @@
-// The file that takes a member's anchor over a restart. FORMAT.md has its bytes and crash states.
+// The file that keeps a member's anchor across a restart. FORMAT.md has its bytes and crash states.
 #pragma once
 
 #include <cstdint>

@@ -40,10 +40,10 @@ TEST_F(AnchorTest, AnUptimeThatWentBackCountsAsAReboot) {
   EXPECT_EQ(anchor_.At(now_).term, 0u);
 }
 
-TEST_F(AnchorTest, ALateMessageCostsATenthOfItsDelay) {
+TEST_F(AnchorTest, ALateMessageCostsAtMost50Milliseconds) {
   Pass(3000);
   anchor_.Renew({4, 60, kLogMs + 50}, now_);
-  EXPECT_EQ(anchor_.At(now_), (LogTimeReading{4, 70, kLogMs + 2700}));
+  EXPECT_EQ(anchor_.At(now_), (LogTimeReading{4, 70, kLogMs + 2950}));
   anchor_.Renew({4, 71, kLogMs + 3000}, now_);
   EXPECT_EQ(anchor_.At(now_), (LogTimeReading{4, 71, kLogMs + 3000}));
 }

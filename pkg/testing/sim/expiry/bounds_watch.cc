@@ -107,14 +107,15 @@ void BoundsWatch::AddMajority(const ServerGroup& servers, const std::vector<raft
   for (const Range& errors : clocks) most.Add(errors);
 }
 
-// A new leader without an anchor may follow the slowest clock, until its log time has caught up.
+// A new leader without a proven anchor may lag by all that a clock was set back, until its log time
+// has caught up.
 void BoundsWatch::NoteLag(const SimServer& leader, const Range& all, Group& group,
                           Timeline& lag_ms) {
   const raft::Term term = leader.member()->group().leadership().term;
   int64_t most_ms = lag_ms.last();
   if (term > group.term && group.term != 0) {
     ++group.failovers;
-    if (!machines_[leader.endpoint()].anchored) most_ms = group.most.low - all.low;
+    if (!machines_[leader.endpoint()].anchored) most_ms = all.width();
   }
   group.term = std::max(group.term, term);
   const Timeline::Time now = world_.loop.Now();

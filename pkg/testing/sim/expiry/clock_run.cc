@@ -226,7 +226,7 @@ Scenario FitToClockCase(Scenario s) {
   Random random(~s.seed);
   const ClockCase kind = s.clock_case;
   s.quiet = s.flushes = s.queues = s.drawn = s.newer = s.lulls = s.copies = s.cold = false;
-  s.bank = s.order = s.rollbacks = s.router.strict_order = false;
+  s.bank = s.order = s.rollbacks = s.deliveries = s.router.strict_order = false;
   s.ttls = s.rounds = true;
   s.metas = 1;
   s.spare_servers = s.empty_shards = 0;
