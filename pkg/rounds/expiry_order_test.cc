@@ -31,7 +31,7 @@ TEST_F(ExpiryOrderTest, ATransactionWaitsUntilEqualTimesHaveComeInAllGroups) {
   ExpectNothingOpen();
 }
 
-TEST_F(ExpiryOrderTest, AfterFiveRefusalsEachKeyExpiresByItsOwnGroup) {
+TEST_F(ExpiryOrderTest, AfterItsRetriesEachKeyExpiresByItsOwnGroup) {
   ExpireOneOfTwo(800);
   EXPECT_EQ(Await(SendTransaction({{"EXISTS", a_}, {"EXISTS", c_}})), "*2 :1 :0");
   ExpectNothingOpen();

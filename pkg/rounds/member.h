@@ -45,7 +45,7 @@ struct Member {
   static constexpr uint32_t kAttemptsAtOnce = 2;
   // After this many refusals of its runs, the op no longer waits until its groups agree on which
   // keys have expired. With clocks that differ, it might wait for ever.
-  static constexpr uint32_t kRefusalsForExpiry = 5;
+  static constexpr uint32_t kRefusalsForExpiry = 6;
   // An op with more keys locks slots, because each read of a lender loads the list of locked keys.
   static constexpr size_t kMaxLockedKeys = 4000;
 

@@ -223,8 +223,7 @@ void Round::OnRefused(wire::LoanCode code, std::span<const wire::MovedSlot> move
     case wire::LoanCode::kGone:
       return RestartLate();
     case wire::LoanCode::kLevel:
-      for (Member& member : members_) member.disagreements += expires_in_order_ ? 1 : 0;
-      return Restart(kPauseAfterError);
+      return RestartAfterDisagreement();
     case wire::LoanCode::kTooLarge:
       return FailOrHalve(kTooLargeReply, routing::ReplyKind::kTooLarge);
     case wire::LoanCode::kSkew:
@@ -276,6 +275,16 @@ void Round::Restart(Clock::Duration pause) {
   phase_ = Phase::kEnded;
   listener_.released(std::exchange(members_, {}));
   End();
+}
+
+// With right clocks, a key has only expired between its lend and the run. So the first retry needs
+// no pause.
+void Round::RestartAfterDisagreement() {
+  bool is_first = expires_in_order_;
+  for (Member& member : members_) {
+    if (expires_in_order_ && ++member.disagreements > 1) is_first = false;
+  }
+  Restart(is_first ? milliseconds(0) : kPauseAfterError);
 }
 
 void Round::RestartLate() {

@@ -120,6 +120,7 @@ class Round : public std::enable_shared_from_this<Round> {
   // Gives all locks back, and the members to the coordinator. No run is in doubt.
   void Restart(Clock::Duration pause = {});
   void RestartLate();
+  void RestartAfterDisagreement();
   // Only a lone op fails. Several are tried again in smaller rounds.
   void FailOrHalve(std::string_view reply,
                    routing::ReplyKind kind = routing::ReplyKind::kRoundFailed);

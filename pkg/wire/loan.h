@@ -205,8 +205,8 @@ struct Run {
   // With `keys`: a number for each op's client. After an op that is not executed, only the later
   // ops of that client get kFrozen.
   std::vector<uint32_t> clients = {};
-  // The run is refused with kLevel if an op would see a key that is due no later than one that it
-  // finds expired. It needs kExpiryOrderLevel.
+  // The run is refused with kLevel if an op would see a key that another of its groups would hide.
+  // It needs kExpiryOrderLevel.
   bool expires_in_order = false;
 };
 

@@ -1,4 +1,5 @@
 // HSETEX, HGETEX and HGETDEL: each does in one step what two older commands do.
+#include "pkg/base/mutant.h"
 #include "pkg/exec/call.h"
 #include "pkg/exec/commands/string_conditions.h"
 #include "pkg/exec/outbox.h"
@@ -36,7 +37,9 @@ void SetPastFields(Call& call, Hash& hash, redis::ArgSpan pairs) {
 
 int64_t FieldExpiryOf(const Call& call, const Hash& hash, const redis::FieldOptions& options) {
   const bool absolute = options.expiry.kind >= redis::Expiry::Kind::kSecondsAt;
-  return absolute ? options.when_ms : EndOfTtl(call.env, hash.slot(), options.when_ms);
+  return absolute && !KDB_MUTANT(field_is_past_by_latest_time)
+             ? options.when_ms
+             : EndOfTtl(call.env, hash.slot(), options.when_ms);
 }
 
 absl::Status HSetEx(Call& call) {

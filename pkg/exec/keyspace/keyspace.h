@@ -74,7 +74,8 @@ inline int64_t EndOfTtl(const Environment& env, shard::Slot slot, int64_t when_m
   return when_ms > env.now_ms ? when_ms : std::min(when_ms, OwnTime(env, slot));
 }
 
-// Returns the TTL of a visible key or field. A script may set that TTL again, and 0 would delete.
+// Returns the milliseconds left to a visible key or field. A script may pass them to PEXPIRE, where
+// 0 would delete.
 inline int64_t TtlLeft(const Environment& env, shard::Slot slot, int64_t expire_ms) {
   const int64_t least_ms = expire_ms > OwnTime(env, slot) ? 1 : 0;
   return std::max(least_ms, expire_ms - env.now_ms);

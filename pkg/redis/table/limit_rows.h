@@ -23,7 +23,7 @@ inline constexpr Command kKdbPutBack =
         .Doc("", "ttl_ms command key argument [argument ...]",
              "Returns the elements that were popped for a client that has left");
 
-// It works like kdb.putback, and also passes a full disk. `rev` is the group's rev after the
+// It works like kdb.putback, and a full disk accepts it too. `rev` is the group's rev after the
 // pop, or 0 if that is not known. It does nothing and replies 0 if a flush has come since.
 inline constexpr Command kKdbUnpop =
     kInternal.Write("kdb.unpop", -6, Key(4, kRW | kInsert))

@@ -2,18 +2,16 @@
 
 #include <vector>
 
-#include "pkg/routing/parts/cut.h"
-
 namespace kdb::routing {
 namespace {
 
 constexpr size_t kMaxBurstOps = 512;
 
-// A plain command must not share the faults of other groups. A round has no steps, and would lend
+// A plain command must not share the faults of other groups. A round would lend
 // another database as a whole.
 bool FitsARound(const ShardOp& op) {
   if (op.crossing != Crossing::kAsNeeded || op.reach == Reach::kOneGroup) return false;
-  if (op.database != 0 || op.command->is(redis::kProxiesOnly) || IsWide(op)) return false;
+  if (op.database != 0 || op.command->is(redis::kProxiesOnly)) return false;
   return op.transaction != nullptr || redis::IsEval(*op.command);
 }
 

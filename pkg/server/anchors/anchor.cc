@@ -11,8 +11,9 @@ namespace {
 
 // The rates of two machines' clocks differ by at most 10 %, as for leases.
 constexpr int64_t kRateErrorDivisor = 10;
-// One reading sets an anchor back by at most this much, however long it was under way.
+// A reading sets an anchor back by at most 50 ms, plus the 0.2 % by which real clocks may drift.
 constexpr int64_t kMostSetBackUs = 50'000;
+constexpr int64_t kDriftDivisor = 500;
 
 bool IsPossibleTime(int64_t ms) { return ms >= 0 && ms <= kv::LogClock::kMaxTimeMs; }
 
@@ -31,7 +32,8 @@ void Anchor::Renew(const raft::LogTimeReading& reading, const MachineTime& now) 
   // A delayed message must not set the anchor far back.
   if (reading.term == term_ && passed_us && !KDB_MUTANT(late_message_sets_anchor_back)) {
     next.index_ = std::max(next.index_, index_);
-    const int64_t set_back_us = std::min(*passed_us / kRateErrorDivisor, kMostSetBackUs);
+    const int64_t set_back_us =
+        std::min(*passed_us / kRateErrorDivisor, kMostSetBackUs + *passed_us / kDriftDivisor);
     next.log_time_us_ = std::max(next.log_time_us_, log_time_us_ + *passed_us - set_back_us);
   }
   *this = next;

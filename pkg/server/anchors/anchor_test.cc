@@ -40,12 +40,18 @@ TEST_F(AnchorTest, AnUptimeThatWentBackCountsAsAReboot) {
   EXPECT_EQ(anchor_.At(now_).term, 0u);
 }
 
-TEST_F(AnchorTest, ALateMessageCostsAtMost50Milliseconds) {
+TEST_F(AnchorTest, ALateMessageCostsLittleOfItsDelay) {
   Pass(3000);
   anchor_.Renew({4, 60, kLogMs + 50}, now_);
-  EXPECT_EQ(anchor_.At(now_), (LogTimeReading{4, 70, kLogMs + 2950}));
+  EXPECT_EQ(anchor_.At(now_), (LogTimeReading{4, 70, kLogMs + 2944}));
   anchor_.Renew({4, 71, kLogMs + 3000}, now_);
   EXPECT_EQ(anchor_.At(now_), (LogTimeReading{4, 71, kLogMs + 3000}));
+}
+
+TEST_F(AnchorTest, OneReadingCorrectsTheDriftOfAnHour) {
+  Pass(3'600'720);
+  anchor_.Renew({4, 71, kLogMs + 3'600'000}, now_);
+  EXPECT_EQ(anchor_.At(now_), (LogTimeReading{4, 71, kLogMs + 3'600'000}));
 }
 
 TEST_F(AnchorTest, AnotherLeadersReadingReplacesIt) {

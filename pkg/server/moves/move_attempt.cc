@@ -273,8 +273,9 @@ void MoveAttempt::Seal() {
   if (KDB_MUTANT(hand_over_before_seal)) HandOver();
 }
 
-// The wait counts towards the limit of the freeze. After a jump of either log time, a new attempt
-// measures the lead again, and the slots are served meanwhile.
+// The wait counts towards the limit of the freeze, except for a lag that a long attempt awaits.
+// After a jump of either log time, a new attempt measures the lead again, and the slots are served
+// meanwhile.
 void MoveAttempt::OnSealed(int64_t sent_ms, int64_t target_ms) {
   if (!pad_) return AwaitAddedTime(target_ms);
   const std::optional<std::chrono::milliseconds> pause = pad_->PauseAfterSeal(sent_ms, target_ms);

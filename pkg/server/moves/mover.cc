@@ -237,7 +237,7 @@ void Mover::EndAttempt(const std::optional<Obstacle>& obstacle) {
   History& history = history_[id];
   history.bytes_sent += attempt->bytes_sent();
   history.furthest = obstacle ? attempt->furthest() : std::string();
-  history.margin = obstacle ? attempt->NextMargin() : milliseconds(0);
+  history.margin = attempt->NextMargin();
   frozen_since_ = attempt->frozen_since();
   if (!obstacle) {
     metrics_.slots.Increment(static_cast<double>(attempt->portion().slots.size()));

@@ -57,7 +57,7 @@ class Mover {
     Obstacle obstacle;
     int failures = 0;  // in a row
     int missed_freezes = 0;
-    std::chrono::milliseconds margin{0};  // of the next attempt's pad, after a failed attempt
+    std::chrono::milliseconds margin{0};  // of the next attempt's pad
     Clock::Duration attempt_not_before{};
     Clock::Duration freeze_not_before{};
     // Clients wait for the announcement, so the pause after a failed attempt does not delay it.

@@ -119,7 +119,14 @@ TEST_F(PaddedMoverTest, AHoldThatStartsInTheFutureHoldsUpNoMove) {
 
 class LongPaddedMoverTest : public PaddedMoverTest {
  protected:
-  LongPaddedMoverTest() : PaddedMoverTest({.precious_bytes = 0}) {}
+  LongPaddedMoverTest() : PaddedMoverTest(Options()) {}
+
+  static MoverOptions Options() {
+    MoverOptions options;
+    options.precious_bytes = 0;
+    options.freeze_limit = std::chrono::milliseconds(100);
+    return options;
+  }
 };
 
 TEST_F(LongPaddedMoverTest, ACopyToALaggingTargetIsNotRepeated) {
@@ -134,6 +141,7 @@ TEST_F(LongPaddedMoverTest, ACopyToALaggingTargetIsNotRepeated) {
   group(2).down = false;
   loop_.RunFor(std::chrono::seconds(3));
   EXPECT_EQ(group(2).StateOf(slot_), kv::SlotState::kOwned);
+  EXPECT_EQ(std::ranges::count(group(1).steps, kv::MoveStep::Kind::kFreeze), 1);
   EXPECT_EQ(Counted("kdb_move_attempts_given_up_total"), 0);
 }
 

@@ -147,7 +147,7 @@ void Porter::JudgeTwins(Troubles::Time began, const std::vector<resp::Reply>& va
   if (values.at(0).text == values.at(1).text) return;
   const size_t gone = values[0].text.empty() ? 0 : 1;
   const auto written = stock_.twin_writes.find(values[1 - gone].text);
-  // "A cross-shard transaction waits at least 100 ms until its groups agree."
+  // The guarantees: "a cross-shard transaction retries for at least 100 ms".
   const bool has_waited = world_.loop.Now() - began >= std::chrono::milliseconds(100);
   if (!values[gone].text.empty() || !(has_waited || world_.log_times_parted) ||
       written == stock_.twin_writes.end()) {
