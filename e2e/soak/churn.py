@@ -18,7 +18,6 @@ CACHE_DATABASE = 2
 CACHE_SLOT = CACHE_DATABASE * SLOTS_PER_DATABASE
 NOISE = random.Random(0).randbytes(8 << 20)  # values are slices of it, and do not compress
 _PATIENCE_S = 120
-_DURING_FAILOVER = (b"-TIMEOUT", b"-UNKNOWN")
 _BATCH = 50  # keys
 
 
@@ -37,7 +36,7 @@ class Churn:
         self.random = random.Random(seed)
         self.client = Client(port, _PATIENCE_S)
         self.commands = self.sent_bytes = 0
-        self.refusals: list[tuple[float, bytes]] = []  # errors that no failover explains, with their monotonic times
+        self.refusals: list[tuple[float, bytes]] = []  # all errors, with their monotonic times
         self.insist([("SELECT", self.DATABASE)])
 
     def load(self) -> None:
@@ -65,7 +64,7 @@ class Churn:
                 self.commands += len(commands)
                 self.sent_bytes += len(request)
                 return replies
-            self.refusals += [(time.monotonic(), error) for error in errors if not error.startswith(_DURING_FAILOVER)]
+            self.refusals += [(time.monotonic(), error) for error in errors]
             if time.monotonic() > deadline:
                 raise Failure(f"{type(self).__name__} got errors for {_PATIENCE_S} s: {errors}")
             time.sleep(0.5)

@@ -31,6 +31,9 @@ class Events:
         self._full_times: list[tuple[float, float]] = []
 
     def excuses(self, moment: float, error: bytes) -> bool:
+        """Only an outage as long as the deadline would excuse -TIMEOUT or -UNKNOWN, and no event takes a group's majority.
+
+        "Commands see a failover or a restart of a kv server as a short delay, not as an error" (docs/guarantees.md)."""
         return error.startswith(b"-OOM") and any(start <= moment <= end for start, end in self._full_times)
 
     def lose_leader(self, gid: int) -> None:
@@ -59,11 +62,12 @@ class Events:
     def fill_and_delete(self, gid: int) -> None:
         began = time.monotonic()
         batches = self._fill(gid)
+        filled = time.monotonic()
         for names in batches:
             self.writer.insist([("DEL", *names)])
         deleted = time.monotonic()
         self._full_times.append((began, deleted + _ROOM_WITHIN_S))
-        if any(moment > began for moment, _ in self.writer.refusals):
+        if any(moment > filled for moment, _ in self.writer.refusals):
             self._note(f"the full group {gid} refused a deletion", good=False)
 
         def has_room() -> bool:
@@ -89,6 +93,7 @@ class Events:
             if (replies := set(self.writer.client.pipeline(writes))) == {OK}:
                 self.writer.sent_bytes += len(names) * _FILLER_BYTES
                 return True
+            self.writer.refusals += [(time.monotonic(), reply) for reply in replies - {OK}]
             time.sleep(1)
         if not any(reply.startswith(b"-OOM") for reply in replies):
             raise Failure(f"filling a disk ended without -OOM: {replies}")

@@ -35,7 +35,9 @@ def problems(series: Series) -> list[str]:
 
 
 def failed_writes(log: str) -> set[str]:
-    """A follower may enter its reserve: "One full server does not block its group". e2e/faults/disk_test.py tests the next failover."""
+    """A follower may enter its reserve: "One full server does not block its group" (docs/operations-reference.md).
+
+    Clients must not notice that, and e2e/faults/disk_test.py tests the next failover."""
     found = {f"logged {words!r}" for words in _FAILED_WRITES if words in log}
     role = ""
     for event in _ROLE_OR_RESERVE.finditer(log):
