@@ -90,6 +90,11 @@ void AccountHistory::Aborted(size_t transaction, std::vector<size_t> watched, in
   aborts_.push_back({transaction, std::move(watched), watch_call, now, std::move(lost_neighbor)});
 }
 
+void AccountHistory::IgnoreLaterDeletions(size_t transaction) {
+  const auto aborted = std::ranges::find(aborts_, transaction, &Abort::transaction);
+  if (aborted->lost_neighbor && !aborted->lost_neighbor()) aborted->lost_neighbor = nullptr;
+}
+
 std::string AccountHistory::Check(std::span<const std::string> accounts) const {
   Writers writers;
   for (const std::string_view account : accounts) {

@@ -43,6 +43,8 @@ class AccountHistory {
   // If it watched absent keys, Check asks `lost_neighbor` whether one's slot has lost a key since.
   void Aborted(size_t transaction, std::vector<size_t> watched, int64_t watch_call, int64_t now,
                std::function<bool()> lost_neighbor = {});
+  // Asks the aborted transaction's `lost_neighbor` now, so that later deletions excuse nothing.
+  void IgnoreLaterDeletions(size_t transaction);
 
   // Returns the first violation, or nothing. No write came after `accounts` were read.
   std::string Check(std::span<const std::string> accounts) const;

@@ -69,6 +69,15 @@ TEST_F(AccountHistoryTest, TheAbortOfAnAbsentKeyNeedsADeletionInItsSlot) {
   EXPECT_EQ(Check(), "");
 }
 
+TEST_F(AccountHistoryTest, ALaterDeletionExcusesNoAbort) {
+  Acknowledge();
+  bool deleted = false;
+  history_.Aborted(history_.Begin(0, 2, 30), {}, 21, 30, [&deleted] { return deleted; });
+  history_.IgnoreLaterDeletions(1);
+  deleted = true;
+  EXPECT_EQ(Check(), "transaction 1 was aborted, but no watched key changed");
+}
+
 TEST_F(AccountHistoryTest, FindsARefusedTransactionThatRan) {
   history_.Refused(0);
   EXPECT_EQ(Check("", ""), "");

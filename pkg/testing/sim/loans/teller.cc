@@ -14,6 +14,9 @@ namespace {
 using Sight = AccountHistory::Sight;
 
 constexpr std::chrono::nanoseconds kCalmLatency = std::chrono::seconds(1);
+// If a group serves this long after a reply, its engine has the entry. TroubleWatch allows 100 ms
+// for the entries that it already waits for, and as much for the next ones.
+constexpr std::chrono::milliseconds kEngineLag{250};
 constexpr uint64_t kActsPerFamiliarScript = 50;
 constexpr uint32_t kCallsInItsSlot = 100;
 
@@ -144,9 +147,10 @@ void Teller::TransferByFamiliarScript(size_t from, size_t to) {
 }
 
 // WATCH is cut by group. The two values count as seen at the moment of the transaction.
+// Only a third of the transfers watch a vacant key, because that key can excuse a false abort.
 void Teller::Watch(size_t from, size_t to, size_t third) {
-  const Words question{std::string(redis::kKdbWatch.name), Key(from), Key(third),
-                       accounts_.vacant_keys[from]};
+  Words question{std::string(redis::kKdbWatch.name), Key(from), Key(third)};
+  if (to % 3 == 0) question.push_back(accounts_.vacant_keys[from]);
   const int64_t call = Now();
   Command(question, [=, this](const resp::Reply& versions) {
     if (IsError(versions)) return;
@@ -183,10 +187,21 @@ void Teller::TransferIfUnchanged(const Sights& seen, size_t to,
   const Then record = Record(id, sights_of, [=, this] {
     accounts_.history.Aborted(id, {seen[0].account, seen[1].account}, watch_call, Now(),
                               lost_neighbor);
+    AwaitEarlierDeletions(id, world_.loop.Now());
   });
   Transaction({{"set", Key(seen[0].account), seen[0].text.value_or("") + Debit(id)},
                {"append", Key(to), Credit(id)}},
               std::move(watches), record);
+}
+
+// SlotWatch sees a deletion when an engine writes it. After a crash, that is long after the reply.
+void Teller::AwaitEarlierDeletions(size_t transaction, Troubles::Time replied) {
+  world_.loop.After(kEngineLag, [=, this] {
+    if (world_.troubles.served_at < replied + kEngineLag) {
+      return AwaitEarlierDeletions(transaction, replied);
+    }
+    accounts_.history.IgnoreLaterDeletions(transaction);
+  });
 }
 
 QueueUser::Then Teller::Record(size_t transaction, SightsOf sights_of,

@@ -49,6 +49,8 @@ class Teller final : public BankClient {
   void Watch(size_t from, size_t to, size_t third);
   void TransferIfUnchanged(const Sights& seen, size_t to, std::vector<routing::WatchedKey> watches,
                            int64_t watch_call);
+  // Lets no deletion excuse this abort, once the groups have written all entries before its reply.
+  void AwaitEarlierDeletions(size_t transaction, Troubles::Time replied);
 
   size_t Begin(size_t entries) { return accounts_.history.Begin(connection(), entries, Now()); }
   // Returns the callback that notes the transaction's outcome. Only one with `on_null` may get a
