@@ -50,7 +50,7 @@ class RandomRun {
         history_(order::Keys(setup.sizes),
                  {setup.router.strict_order, setup.router.atomic_multi_key,
                   setup.router.ordered_deletes},
-                 [this](std::string_view error) { return IsExcused(error); }),
+                 [this](size_t /*number*/, std::string_view error) { return IsExcused(error); }),
         workload_(history_, setup.workload, NewRandom()),
         cluster_(loop_, clock_, setup.cluster,
                  {[this] { ++entries_; },

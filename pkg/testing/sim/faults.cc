@@ -74,6 +74,7 @@ void Faults::Heal(SimServer* lost) {
 
 // Moves and rounds need groups with similar clocks, and before kClockLevel with similar log times.
 void Faults::SetClocksAlike() {
+  world_.troubles.NoteHindrance(world_.loop.Now() + 2 * SettledClock::kSettleTime);
   constexpr int64_t kMarginMs = 4000;  // more than a drifting leader gets ahead of the clocks
   int64_t ahead_ms = 0;
   for (SimServer* server : cluster_.servers()) {
@@ -89,6 +90,9 @@ void Faults::Inject(const PlannedFault& fault) {
   world_.trace.Note("faults", "{}: {}", fault.number, NameOf(fault.kind));
   random_ = fault.random;
   ++injected_[static_cast<size_t>(fault.kind)];
+  // A step of the clocks reaches log time once it has settled.
+  const Duration lag = fault.kind == Fault::kClock ? 2 * SettledClock::kSettleTime : seconds(0);
+  world_.troubles.NoteHindrance(world_.loop.Now() + lag);
   Break(fault.kind);
 }
 
@@ -130,7 +134,9 @@ void Faults::Break(Fault kind) {
 }
 
 void Faults::Later(Duration min, Duration max, std::function<void()> repair) {
-  world_.loop.After(Between(min, max), [this, repair = std::move(repair)] {
+  const Duration span = Between(min, max);
+  world_.troubles.NoteHindrance(world_.loop.Now() + span);
+  world_.loop.After(span, [this, repair = std::move(repair)] {
     if (!healed_) repair();
   });
 }
@@ -237,6 +243,7 @@ void Faults::SetWeather() {
     world_.trace.Note("faults", "calm");
     world_.network.SetOptions(world_.scenario.calm);
   });
+  world_.troubles.slowed_until = world_.troubles.hindered_until;
 }
 
 void Faults::BreakLinks() {
@@ -261,6 +268,7 @@ void Faults::SlowDisk() {
     server.machine().Thaw();
     server.machine().SetNormalDiskLatency();
   });
+  world_.troubles.slowed_until = world_.troubles.hindered_until;
 }
 
 void Faults::Freeze() {
@@ -345,6 +353,7 @@ void Faults::LeapAndReturn() {
 }
 
 void Faults::EndLeap(size_t group) {
+  world_.troubles.NoteHindrance(world_.loop.Now() + 2 * SettledClock::kSettleTime);
   world_.trace.Note("faults", "the clocks of group {} are right again", group);
   const int64_t leap_ms = leaps_ms_.extract(group).mapped();
   for (const auto& server : cluster_.groups()[group]->servers()) {

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <utility>
 
 namespace kdb::sim {
@@ -80,7 +81,11 @@ void OpLog::DecodeError(Call& call, std::string_view error) {
   call.refused = lacks_memory || (several_keys && troubles.ExcusesSkew(scenario, began, error)) ||
                  (call.args[0] == "incr" && troubles.ExcusesRefusal(scenario, began, error));
   if (error.starts_with("UNKNOWN ")) call.refused = false;
-  const bool excused = call.refused || troubles.ExcusesSilence(scenario, began, error) ||
+  // A scan is many commands, and only the last one has timed out.
+  const Troubles::Time last_began =
+      call.args[0] == "scan" ? std::max(began, world_.loop.Now() - scenario.router.deadline)
+                             : began;
+  const bool excused = call.refused || troubles.ExcusesSilence(scenario, last_began, error) ||
                        troubles.ExcusesUpgrade(began, error);
   if (!excused) world_.Problem(fmt::format("{} got {}", fmt::join(call.args, " "), error));
   if (!error.starts_with("UNKNOWN ")) call.outcome = Outcome::kNothing;

@@ -28,18 +28,21 @@ void NoteSince(bool holds, Troubles::Time now, std::optional<Troubles::Time>& si
 
 void TroubleWatch::Look() {
   // "Failover needs neither the meta group nor the Kubernetes operator." A move does need meta.
+  // One group's outage excuses all clients, because each of them uses all groups. A dead group
+  // "delays only the connections that use it", which gray/overloads.h checks.
   bool all_serve = !world_.scenario.moves || Serves(*cluster_.groups().front());
   for (const ServerGroup* group : ShardGroups()) all_serve &= Serves(*group);
   NoteService(all_serve);
   const Time now = world_.loop.Now();
+  if (IsHindered()) world_.troubles.NoteHindrance(now);
   // A proxy learns of a new feature version from the leader, so only once the groups serve.
   NoteLevels();
   NoteSince(IsUpgraded(), now, raised_since_);
   const bool known = raised_since_ && world_.troubles.served_at >= *raised_since_ + kSearchTime;
   NoteSince(known && ProxiesHaveLevels(), now, world_.troubles.upgraded_since);
   if (!world_.scenario.Has(Fault::kClock)) return;
-  // A member believes a clock only after it has settled, also one that is right again. The groups
-  // do not follow at the same moment, so the last one gets as much time again.
+  // The replicated clock "ignores jumps that last under 5 seconds", also the jump back to the right
+  // time. The groups do not follow at the same moment, so the last one gets as much time again.
   if (!ClocksAreInStep()) clocks_parted_at_ = now;
   NoteSince(now > clocks_parted_at_ + 2 * SettledClock::kSettleTime, now,
             world_.troubles.in_step_since);
@@ -78,6 +81,13 @@ void TroubleWatch::NoteService(bool all_serve) {
   outage_since_.reset();
   world_.troubles.served_at = now;
   world_.troubles.spare.NoteService(last_look, now);
+}
+
+// "Commands on a migrating slot pause briefly". A proxy may ask a member that is down before it
+// asks the leader. The class Faults notes all other hindrances.
+bool TroubleWatch::IsHindered() const {
+  return outage_since_.has_value() || !world_.catalog.moves().empty() ||
+         !std::ranges::all_of(cluster_.servers(), &SimServer::running);
 }
 
 // A leader that has just restarted may not have applied its whole log yet.

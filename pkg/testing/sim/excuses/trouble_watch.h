@@ -33,6 +33,7 @@ class TroubleWatch {
   bool Serves(const ServerGroup& group);
   bool ReachesProxies(const SimServer& leader) const;
   void NoteService(bool all_serve);
+  bool IsHindered() const;
   void NoteLevels();
   bool IsUpgraded() const;
   bool ProxiesHaveLevels() const;

@@ -17,12 +17,19 @@ bool MayForgetOutcomes(const Scenario& scenario) {
          rules.session_window_bytes < real.shard.rules.session_window_bytes;
 }
 
+// Without any fault, commands wait for a bank's locks, a copy's steps, a backup's mark, or the
+// bursts of other clients in a slow cluster.
+bool HasLongWaits(const Scenario& scenario) {
+  return scenario.has_bank() || scenario.copies || scenario.backups || IsSlowCluster(scenario);
+}
+
 }  // namespace
 
 bool Troubles::ExcusesSilence(const Scenario& scenario, Time began, std::string_view error) const {
   if (!error.starts_with("UNKNOWN ") && !error.starts_with("TIMEOUT ")) return false;
   if (Mentions(error, "no longer has the outcome")) return MayForgetOutcomes(scenario);
-  if (served_at < began + kCommandTime) return true;
+  const bool may_wait = WasHindered(began) || HasLongWaits(scenario);
+  if (served_at < began + (may_wait ? Time(kCommandTime) : kUnhinderedTime)) return true;
   // Batches of a few ops can overload a healthy cluster.
   return spare.HadBacklogSince(began) && spare.Since(began) < kSpareTime;
 }

@@ -2,6 +2,7 @@
 // while the command was under way.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <optional>
 #include <string_view>
@@ -12,6 +13,12 @@
 
 namespace kdb::sim {
 
+// Whether each message or each apply can take milliseconds, so that a burst of commands takes long.
+inline bool IsSlowCluster(const Scenario& scenario) {
+  return std::max<testing::SimLoop::Duration>(scenario.apply_delay, scenario.calm.max_delay) >
+         std::chrono::milliseconds(1);
+}
+
 inline bool Mentions(std::string_view error, std::string_view text) {
   return error.find(text) != std::string_view::npos;
 }
@@ -21,10 +28,18 @@ inline bool Mentions(std::string_view error, std::string_view text) {
 struct Troubles {
   using Time = testing::SimLoop::Duration;
 
-  // A command that began at `began` needs this much service: a dead proxy's locks last 2 s.
+  // A command needs this much service if nothing hinders it.
+  static constexpr std::chrono::milliseconds kUnhinderedTime{500};
+  // Otherwise it needs this much: a dead proxy's locks last 2 s, and so may the search for a
+  // leader.
   static constexpr std::chrono::seconds kCommandTime{2};
   // Between backlogs it needs more, because a backlog is seen only when a batch leaves it.
   static constexpr std::chrono::milliseconds kSpareTime{2500};
+
+  // A fault, an outage or a slot migration can slow commands down until then.
+  void NoteHindrance(Time until) { hindered_until = std::max(hindered_until, until); }
+  // Locks and queues outlast their cause.
+  bool WasHindered(Time began) const { return began < hindered_until + kSpareTime; }
 
   // "Commands see a failover or a restart of a kv server as a short delay, not as an error."
   // But "a busy or dead shard group delays only the connections that use it".
@@ -44,7 +59,9 @@ struct Troubles {
   // The newest time at which all shard groups served, and all proxies had had the time to find
   // the leaders.
   Time served_at{0};
-  SpareTime spare;  // of such times
+  SpareTime spare;  // adds up the time in which they served without a backlog
+  Time hindered_until{0};
+  Time slowed_until{0};  // by the network's weather or a slow disk
   // Since then, all shard groups have had one feature version, which has all commands. The
   // proxies have had the time to learn that.
   std::optional<Time> upgraded_since;

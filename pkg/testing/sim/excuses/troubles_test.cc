@@ -31,7 +31,7 @@ class TroublesTest : public ::testing::Test {
   }
 
   // Returns the time at its start.
-  Troubles::Time Pass(seconds span) {
+  Troubles::Time Pass(milliseconds span) {
     const Troubles::Time began = world_.loop.Now();
     while (world_.loop.Now() < began + span) {
       world_.loop.RunFor(milliseconds(20));
@@ -61,6 +61,20 @@ TEST_F(TroublesTest, AnOutageUntilTheDeadlineIsAnExcuse) {
   Pass(seconds(10));
   for (const auto& server : cluster_.shard().servers()) server->Stop(End::kKill);
   EXPECT_TRUE(ExcusesSilence(Pass(seconds(10))));
+}
+
+TEST_F(TroublesTest, AShortDeadlineIsAnExcuseOnlyNearAFault) {
+  const milliseconds deadline(700);
+  Pass(seconds(15));
+  EXPECT_FALSE(ExcusesSilence(Pass(deadline)));
+  cluster_.shard().leader()->Stop(End::kKill);
+  EXPECT_TRUE(ExcusesSilence(Pass(deadline)));
+  for (SimServer* server : cluster_.servers()) server->Start();
+  Pass(seconds(15));
+  EXPECT_FALSE(ExcusesSilence(Pass(deadline)));
+  world_.troubles.NoteHindrance(world_.loop.Now());
+  Pass(seconds(2));
+  EXPECT_TRUE(ExcusesSilence(Pass(deadline))) << "a dead proxy may have left locks";
 }
 
 TEST_F(TroublesTest, AnOutageOfMetaIsNoExcuse) {

@@ -22,10 +22,7 @@ constexpr uint64_t kCalmTransfers = 20;
 
 // With tiny batches and entries of 10 ms or more, the clients ask for more than a group can do.
 bool IsOverloaded(const Scenario& scenario) {
-  const bool slow = scenario.own_settings || std::max<testing::SimLoop::Duration>(
-                                                 scenario.apply_delay, scenario.calm.max_delay) >
-                                                 std::chrono::milliseconds(1);
-  return slow && scenario.has_tiny_batches();
+  return (scenario.own_settings || IsSlowCluster(scenario)) && scenario.has_tiny_batches();
 }
 
 }  // namespace

@@ -21,8 +21,8 @@ constexpr size_t kFullPipeline = 12;
 constexpr std::chrono::seconds kPipelinesLimit{60};
 
 // The first commands of a pipeline must fit into the deadline, and each may need a round.
-bool HasShortDeadline(const Scenario& scenario) {
-  return scenario.router.deadline < std::chrono::seconds(scenario.has_tiny_batches() ? 10 : 3);
+std::chrono::seconds PipelineTime(const Scenario& scenario) {
+  return std::chrono::seconds(scenario.has_tiny_batches() ? 10 : 3);
 }
 
 }  // namespace
@@ -68,6 +68,8 @@ class Pipelines::Sender final : public QueueUser {
     if (connected()) return *connection_;
     life_ = proxy_.life();
     const auto trace = [this](size_t number) {
+      // A call is traced first when it is sent.
+      if (number == all_.began_.size()) all_.began_.push_back(world_.loop.Now());
       world_.trace.Note(name_, "{}", all_.history_->Describe(number));
     };
     connection_ = std::make_unique<order::Connection>(
@@ -87,7 +89,9 @@ Pipelines::Pipelines(World& world, Cluster& cluster)
   if (!world.scenario.has_order()) return;
   history_ = std::make_unique<order::History>(
       order::Keys(), order::Promises{.strict_order = world.scenario.router.strict_order},
-      [this](std::string_view error) { return IsExcused(error); });
+      [this](size_t number, std::string_view error) {
+        return IsExcused(began_.at(number), error);
+      });
   workload_ = std::make_unique<order::Workload>(*history_, order::WorkloadOptions(),
                                                 Random(world.loop.random().Next()));
   for (const auto& proxy : cluster.proxies()) {
@@ -109,14 +113,21 @@ void Pipelines::Stop() {
 
 // Without faults, only a deadline that the scenario has shrunk excuses a timeout. After a clock
 // fault, a step of log time may still make a command late.
-bool Pipelines::IsExcused(std::string_view error) const {
+bool Pipelines::IsExcused(Troubles::Time began, std::string_view error) const {
   if (phase_ == Phase::kLastReads) return false;
   const Scenario& scenario = world_.scenario;
-  const bool wrong_clocks = scenario.Has(Fault::kClock);
+  const Troubles& troubles = world_.troubles;
   if (!error.starts_with("TIMEOUT ") && !error.starts_with("UNKNOWN ")) {
-    return wrong_clocks && error.find("clocks") != error.npos;
+    return troubles.ExcusesSkew(scenario, began, error);
   }
-  return phase_ == Phase::kFaults || wrong_clocks || HasShortDeadline(scenario);
+  if (scenario.router.deadline < PipelineTime(scenario)) return true;
+  if (phase_ == Phase::kCalm && !scenario.Has(Fault::kClock)) return false;
+  if (troubles.ExcusesSilence(scenario, began, error)) return true;
+  // "Equally slow disks give slow service", and a command waits for dozens of earlier ones.
+  if (began < troubles.slowed_until) return true;
+  // Each of those may wait for the bank's locks, or for a dead proxy's.
+  return (troubles.WasHindered(began) || IsSlowCluster(scenario) || scenario.own_settings) &&
+         troubles.spare.Since(began) < 2 * PipelineTime(scenario);
 }
 
 bool Pipelines::AwaitIdle() {

@@ -32,13 +32,14 @@ class Pipelines {
   class Sender;
   enum class Phase { kFaults, kCalm, kLastReads };
 
-  bool IsExcused(std::string_view error) const;
+  bool IsExcused(Troubles::Time began, std::string_view error) const;
   bool AwaitIdle();
 
   World& world_;
   std::unique_ptr<order::History> history_;
   std::unique_ptr<order::Workload> workload_;
   std::vector<std::unique_ptr<Sender>> senders_;
+  std::vector<Troubles::Time> began_;  // by call
   size_t call_limit_ = 0;
   Phase phase_ = Phase::kFaults;
 };

@@ -77,7 +77,7 @@ void History::OnError(size_t number, std::string_view error) {
   const bool partial = call.multi_key && !promises_.atomic_multi_key && !timeout;
   call.outcome = unknown || partial ? Outcome::kUnknown : Outcome::kRefused;
   if (unknown && call.plain_read) Blame(Rule::kOnce, "a read has an unknown outcome", {number});
-  if (excuse_(error)) return;
+  if (excuse_(number, error)) return;
   const Rule rule = unknown || timeout ? Rule::kLiveness : call.walks ? Rule::kWalk : Rule::kSlot;
   Blame(rule, "an error that no fault explains", {number});
 }

@@ -31,8 +31,8 @@ struct Promises {
 // Not thread-safe.
 class History {
  public:
-  // Says whether the run's faults explain an error, which comes without its '-'.
-  using Excuse = std::function<bool(std::string_view error)>;
+  // Says whether the run's faults explain a call's error, which comes without its '-'.
+  using Excuse = std::function<bool(size_t number, std::string_view error)>;
 
   History(Keys keys, Promises promises, Excuse excuse);
 
