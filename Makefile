@@ -238,10 +238,12 @@ fuzz: fuzzers  ## every fuzz target for FUZZ_SECONDS (60) seconds each; KEEP=1 k
 
 ##@ Long runs
 SIM := build/release/bin/kdb-sim run --known pkg/testing/sim/seeds.txt --keep --failures build/sim-failures.txt $(if $(FIRST),--first $(FIRST))
-sim: build-deps  ## SEEDS (2000) fresh seeds of the simulation after all that ever failed, then 50 on RocksDB, 200 with a rescue, 200 with a lasting fault, and SEEDS of the operator; FIRST=n repeats a run
+SIM_CLOCKS := clocks-return=1 clock-case=none faults=clock,transfer,kill time=16s moves=1 shards=3 bank=1 flushes=0 quiet=0 upgrades=0 queues=0
+sim: build-deps  ## SEEDS (2000) fresh seeds of the simulation after all that ever failed, then 50 on RocksDB, 200 with a rescue, 200 with a lasting fault, 100 with backups, 50 with clocks that jump and return, and SEEDS of the operator; FIRST=n repeats a run
 	$(call build_preset,release,kdb-sim operator_simulation_test)
 	@failed=; \
-	for part in '$(SEEDS)' '50 engine=rocks' '200 rescue=1' '200 gray=1'; do $(SIM) --seeds $$part || failed="$$failed [--seeds $$part]"; done; \
+	for part in '$(SEEDS)' '50 engine=rocks' '200 rescue=1' '200 gray=1' '100 backups=1 clock-case=none' '50 $(SIM_CLOCKS)'; do \
+	  $(SIM) --seeds $$part || failed="$$failed [--seeds $$part]"; done; \
 	(cd operator/simulation && KDB_FIRST_SEED=$(or $(FIRST),$$(date +%s)) KDB_SEEDS=$(SEEDS) \
 	  ../../build/release/operator/simulation/operator_simulation_test --gtest_filter='*SeedsPass') || failed="$$failed [operator]"; \
 	if [ -n "$$failed" ]; then echo "failed:$$failed"; exit 1; fi
