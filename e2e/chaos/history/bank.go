@@ -69,7 +69,8 @@ func applyToBank(state string, verb Verb, argument string) (next, result string)
 }
 
 // HasCause reports whether a transfer by WATCH may have been aborted. That needs a concurrent write to one of its accounts. An account that
-// does not exist yet may also abort it when another key of its slot is deleted (docs/guarantees.md).
+// nobody has written yet excuses it too, because the history does not say which slots lost keys: "A watched key that does not exist can
+// also abort the transaction when another key of its slot is deleted" (docs/guarantees.md).
 func HasCause(aborted Operation, operations []Operation) bool {
 	watched, err := ParsePayment(aborted.Argument)
 	if err != nil || aborted.Verb != TransferByWatch {

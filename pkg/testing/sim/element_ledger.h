@@ -37,7 +37,8 @@ class ElementLedger {
   // The reply of a pop has brought it to its proxy's waiters.
   void Received(std::string_view element) { ++entries_[std::string(element)].received; }
 
-  // It may be lost: its proxy was killed while it held it, or its put-back has no known outcome.
+  // It may be lost: "If the proxy is killed, an element on its way to the client is lost." So may
+  // one whose put-back has no known outcome, as "Put-backs" in docs/data-types.md says.
   void Excuse(std::string_view element) { entries_[std::string(element)].excused = true; }
   // A pop of unknown outcome may have taken up to `elements`. That explains only the loss of an
   // element that the log has popped more often than proxies have received it.

@@ -264,7 +264,8 @@ bool Simulation::GoOnWithoutOne() {
   faults_.Heal(lost);
   if (lost == nullptr) return true;
   // "A shard group serves while a majority of its members can reach each other", but a member that
-  // is behind the log must fetch a snapshot first.
+  // is behind the log counts only once it has fetched a snapshot. Only this group's snapshot earns
+  // the probes a second try, and only one.
   auto fetched = [&now = world_.snapshots_by_group[gid], before = world_.snapshots_by_group[gid]] {
     return now > before;
   };

@@ -65,10 +65,9 @@ class DeliveryLedger {
   const std::function<void(std::string)> blame_;
   std::map<std::string, Value> values_;
   std::map<std::string, Consumer> consumers_;
-  // These three have ids.
-  std::set<std::string> delivered_;
-  std::set<std::string> unfinished_;
-  std::map<std::string, int> open_acks_;  // counts the XACKs that may have run
+  std::set<std::string> delivered_;       // ids
+  std::set<std::string> unfinished_;      // ids
+  std::map<std::string, int> open_acks_;  // by id; counts the XACKs that may have run
   uint64_t acknowledged_ = 0;
 };
 

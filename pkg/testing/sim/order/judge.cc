@@ -87,7 +87,9 @@ class Trial {
   }
 
   // "A watched key that does not exist can also abort the transaction when another key of its slot
-  // is deleted" (docs/guarantees.md). Each log shares its slot with keys that come and go.
+  // is deleted" (docs/guarantees.md), if "a cross-shard transaction locks the watched key, or locks
+  // whole slots of the group". Each log shares its slot with keys that come and go under such
+  // locks. A log is absent only until its first write.
   bool IsAbortExplained(const Call& call) const {
     if (!call.watch) return false;
     const Watch watch = *call.watch;
