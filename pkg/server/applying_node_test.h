@@ -33,7 +33,7 @@ class ApplyingNode final : public testing::IdleRaftNode {
     EXPECT_TRUE(state->Apply({&committed, 1}, &results).ok());
     EXPECT_TRUE(state->Commit().ok());
     log.emplace_back(data, results.at(0));
-    loop_.After(std::chrono::milliseconds(1),
+    loop_.After(answer_after,
                 [done = std::move(done), result = results.at(0)]() mutable { done(result); });
   }
 
@@ -43,6 +43,7 @@ class ApplyingNode final : public testing::IdleRaftNode {
   obs::Registry metrics_;
 
  public:
+  std::chrono::milliseconds answer_after{1};
   std::unique_ptr<kv::ShardState> state;
   std::vector<std::pair<Payload, Payload>> log;  // entries and their results
 };
