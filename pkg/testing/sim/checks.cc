@@ -18,9 +18,11 @@ using testing::OpKind;
 
 const std::string& KeyOf(const Call& call) { return call.args[1]; }
 bool IsOf(const Call& call, char kind) { return KeyOf(call)[0] == kind; }
-// Whether it writes a value with a TTL that may run out: "set", key, value, "px", TTL.
-bool Expires(const Call& call) {
-  return call.args[0] == "set" && call.args.size() > 3 && call.args[4] != kOutlivesAll;
+// Whether it writes a value with a TTL that may run out: "set", key, value, "px", TTL. Clocks that
+// leap by a year end any TTL.
+bool Expires(const Call& call, const World& world) {
+  return call.args[0] == "set" && call.args.size() > 3 &&
+         (call.args[4] != kOutlivesAll || world.scenario.clocks_return);
 }
 
 TtlWrite TtlWriteOf(const Call& call, const World& world) {
@@ -52,7 +54,7 @@ void AddOperations(const Call& call, const World& world, std::vector<Operation>&
   const std::string& name = call.args[0];
   if (name == "get") add(OpKind::kGet, KeyOf(call), "", 0);
   if (name == "set") add(OpKind::kSet, KeyOf(call), call.args[2], 0);
-  if (Expires(call)) {
+  if (Expires(call, world)) {
     history.push_back({.key = KeyOf(call),
                        .kind = OpKind::kExpire,
                        .argument = call.args[2],
@@ -170,7 +172,7 @@ void CheckAccountSums(const std::vector<Call>& calls, World& world) {
 void CheckExpiry(const std::vector<Call>& calls, World& world) {
   std::map<std::string_view, TtlWrite> writes;  // by value: each is written once
   for (const Call& call : calls) {
-    if (!Expires(call) || call.outcome != Outcome::kDone) continue;
+    if (!Expires(call, world) || call.outcome != Outcome::kDone) continue;
     writes[call.args[2]] = TtlWriteOf(call, world);
   }
   for (const Call& call : calls) {
