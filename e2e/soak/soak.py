@@ -52,7 +52,8 @@ class Soak:
             if not all(servers[0].metric("kdb_hash_checks_total") for servers in self.cluster.groups.values()):
                 self.events.problems.append("a group finished no hash check")
             # A member above disk-warn gives no hash, and the last cycle may have filled its disk.
-            wait_for("room on all disks", lambda: not any(server.metric("kdb_disk_level") for server in self.cluster.kv), 60, step=0.5)
+            # Below disk-full, "deletions count from the next flush, which can take two minutes" (docs/operations-reference.md).
+            wait_for("room on all disks", lambda: not any(server.metric("kdb_disk_level") for server in self.cluster.kv), 120 + 60, step=0.5)
             self.cluster.ctl("compare")
             self.archive.catch_up()
         with EmptyServers(self.test, "restored", (1,)) as target:
