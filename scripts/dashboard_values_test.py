@@ -76,7 +76,8 @@ class DashboardValuesTest(unittest.TestCase):
     def test_a_removed_group_no_longer_counts(self) -> None:
         for title, metric in DATABASE_FIGURES:
             removed = server("shard-1-0", up="1x10 stale", kdb_raft_is_leader="1x10 stale", **{metric: "40x9 0 stale"})
-            self.shows("databases", title, removed | leader("shard-2-0", **{metric: "0x9 40x10"}), {270: 40, 420: 40})
+            heir = leader("shard-2-0", kdb_apply_owned_slots="1024x20", **{metric: "0x9 40x10"})
+            self.shows("databases", title, removed | heir, {270: 40, 420: 40})
 
     def test_totals_leave_no_group_out(self) -> None:
         for board, title, metric in (("overview", "Keys", "kdb_apply_keys"), *(("databases", *each) for each in DATABASE_FIGURES)):
