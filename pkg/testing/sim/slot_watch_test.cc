@@ -76,7 +76,7 @@ TEST_F(SlotWatchDeathTest, AHandoverStopsOnlyOnePortion) {
   watch_.portion_slots = 1;
   HandOver();
   more_[kv::SlotKey(kSlot + 1)] = kv::EncodeSlotRecord({State::kFrozen, 1, 9, 6, 2, 0});
-  EXPECT_DEATH(HandOver(), "stops 2 slots");
+  EXPECT_DEATH(HandOver(), "stops over 1 slots: 7-8");
 }
 
 TEST_F(SlotWatchDeathTest, AcceptsAFlushInTheWriteThatOwnsTheSlot) {

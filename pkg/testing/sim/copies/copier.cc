@@ -57,8 +57,12 @@ void Copier::Step() {
 }
 
 // A move can part the two slots, and another client can rename the set first.
+// "If the proxy dies, the copy has no effect, and the source takes writes again after 3 s."
 bool Copier::MayFailWith(Troubles::Time began, std::string_view error) const {
-  return world_.troubles.ExcusesRefusal(world_.scenario, began, error) ||
+  const std::chrono::milliseconds lease(world_.scenario.replica.shard.rules.limits.copy_lease_ms);
+  return (world_.troubles.WasHindered(began) &&
+          world_.troubles.ExcusesSilence(world_.scenario, began + lease, error)) ||
+         world_.troubles.ExcusesRefusal(world_.scenario, began, error) ||
          error == "ERR no such key" ||
          error.find("the copy had to start again") != std::string_view::npos;
 }
