@@ -37,8 +37,8 @@ def ballast(cluster, name):
 
 def fill(cluster, name, leave=ROOM_BYTES):
     """Leaves so much room, while the server goes on writing."""
-    with open(ballast(cluster, name), "wb") as f:
-        size = 0
+    with open(ballast(cluster, name), "ab") as f:
+        size = f.tell()
         while (room := free_bytes(cluster, name)) > leave:
             try:
                 step = max((room - leave) // 2, 1 << 16)
@@ -196,9 +196,13 @@ def failover_beside_a_reserve(test, cluster):
     follower = test.random.choice([n for n in cluster.names("kv") if n != leader])
     with Client(cluster.port) as client:
         values = write_with_room(client)
-        fill(cluster, follower, RESERVE_ROOM_BYTES)
+
+        def is_in_reserve():
+            fill(cluster, follower, RESERVE_ROOM_BYTES)  # a full server frees space, so one filling may not be enough
+            return disk_level(cluster, follower) == 3
+
         try:
-            wait_for("the reserve", lambda: disk_level(cluster, follower) == 3, 20)
+            wait_for("the reserve", is_in_reserve, 20)
             os.kill(stopped := cluster.process(leader)["pid"], signal.SIGSTOP)
             try:
                 for key in values:
