@@ -105,7 +105,7 @@ void LogClock::Credit(int64_t high_us) {
   const size_t votes = KDB_MUTANT(one_estimate_makes_credit) ? 1 : std::min(Majority(), all.size());
   int64_t offset_us = trusted_ ? *std::max_element(proven.begin(), proven.end()) : all[votes - 1];
   // A clock that was wrong only during the gap has measured the gap wrongly.
-  if (!KDB_MUTANT(credit_passes_clocks)) offset_us = std::min(offset_us, high_us);
+  offset_us = std::min(offset_us, KDB_MUTANT(credit_passes_clocks) ? INT64_MAX : high_us);
   base_us_ = std::max(base_us_, base_mono_us_ + offset_us);
 }
 

@@ -36,19 +36,18 @@
 
 namespace kdb::kv {
 
+// The last entry that earlier leaders left in a new leader's log, and that leader's own anchor.
+struct Succession {
+  raft::Term last_term = 0;
+  raft::Index last_index = 0;
+  raft::LogTimeReading anchor = {};
+};
+
 // Not thread-safe: owned by the leader's proposer.
 class LogClock {
  public:
   // The year 10000. Later times are ignored: a bound against overflow, not against lies.
   static constexpr int64_t kMaxTimeMs = 253'402'300'800'000;
-
-  // The last entry that earlier leaders left in a new leader's log, and that leader's own anchor.
-  // It has no default member values, so that Start can have it as a default argument.
-  struct Succession {
-    raft::Term last_term;
-    raft::Index last_index;
-    raft::LogTimeReading anchor;
-  };
 
   explicit LogClock(const Clock& clock) : clock_(clock) {}
 

@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 
+#include "pkg/obs/metrics.h"
 #include "pkg/rocks/rocks_engine.h"
 #include "pkg/testing/disk/memory_file_system.h"
 

@@ -105,8 +105,7 @@ void Proposer::SetVoters(const std::vector<raft::NodeId>& voters) {
   log_clock_.SetVoters(voters);
 }
 
-void Proposer::StartLeading(raft::Term term, int64_t applied_ms,
-                            const kv::LogClock::Succession& succession) {
+void Proposer::StartLeading(raft::Term term, int64_t applied_ms, const kv::Succession& succession) {
   MutexLock lock(mu_);
   log_clock_.Start(applied_ms, voters_.size(), succession);
   log_clock_.SetVoters(voters_);

@@ -51,8 +51,7 @@ class Proposer {
   // Whose clocks make log time, from now on.
   void SetVoters(const std::vector<raft::NodeId>& voters);
   // This node became leader in `term` of a group whose state stands at `applied_ms`.
-  void StartLeading(raft::Term term, int64_t applied_ms,
-                    const kv::LogClock::Succession& succession = {});
+  void StartLeading(raft::Term term, int64_t applied_ms, const kv::Succession& succession = {});
   void StopLeading();
   void OnPeerClock(raft::NodeId peer, int64_t wall_ms, const raft::LogTimeReading& anchor);
   // Whether NowMs is the group's time: it lags until a new leader knows a majority's clocks.

@@ -100,7 +100,8 @@ class GroupReader {
       if (IsFull(++delivered)) break;
     }
     call_.reply.InsertArray(begin, ids.size());
-    if (!KDB_MUTANT(group_keeps_position)) stream_->Advance(group_, ranks.first, ids.size());
+    const bool advances = !KDB_MUTANT(group_keeps_position);
+    if (advances) stream_->Advance(group_, ranks.first, ids.size());
     stream_->Put(group_);
     if (!read_.acknowledges || KDB_MUTANT(delivery_is_not_pending)) return;
     visit_.consumer.active_ms = call_.keys.now_ms();

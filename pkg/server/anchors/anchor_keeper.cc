@@ -31,7 +31,7 @@ void AnchorKeeper::Look(const raftnode::LogEnd& end) {
   Save();
 }
 
-kv::LogClock::Succession AnchorKeeper::Succession() {
+kv::Succession AnchorKeeper::Succession() {
   MutexLock lock(mu_);
   return {.last_term = elected_with_.term,
           .last_index = elected_with_.index,

@@ -41,7 +41,7 @@ class AnchorKeeper final : public raftnode::LogTimeKeeper {
   // a leader's anchor, and saves the anchor.
   void Look(const raftnode::LogEnd& end);
   // For Proposer::StartLeading.
-  kv::LogClock::Succession Succession();
+  kv::Succession Succession();
   // This member logs nothing more as the leader of `term`. Call it before Proposer::StopLeading.
   void StopLeading(raft::Term term);
 

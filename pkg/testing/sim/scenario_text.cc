@@ -45,6 +45,21 @@ void VisitGraySettings(Scenario& s, Visit& visit) {
   visit("rate", s.lasting.rate);
 }
 
+template <typename Scenario, typename Visit>
+void VisitMoveSettings(Scenario& s, Visit& visit) {
+  visit("moves", s.moves);
+  visit("empty-shards", s.empty_shards);
+  visit("flushes", s.flushes);
+  visit("move-gap", s.move_gap);
+  visit("portion", s.mover.portion_slots);
+  visit("op-bytes", s.mover.op_bytes);
+  visit("freeze-records", s.mover.freeze_records);
+  visit("freeze-limit", s.mover.freeze_limit);
+  visit("catch-up-bytes", s.mover.catch_up_bytes);
+  visit("precious-bytes", s.mover.precious_bytes);
+  visit("dirty-bytes", s.replica.shard.local.max_dirty_bytes);
+}
+
 // Calls visit(name, setting) for all that a scenario has.
 template <typename Scenario, typename Visit>
 void VisitSettings(Scenario& s, Visit visit) {
@@ -79,17 +94,7 @@ void VisitSettings(Scenario& s, Visit visit) {
   visit("silence-every", s.replica.expiry.sessions_every);
   visit("deadline", s.router.deadline);
   visit("batch-ops", s.router.max_batch_ops);
-  visit("moves", s.moves);
-  visit("empty-shards", s.empty_shards);
-  visit("flushes", s.flushes);
-  visit("move-gap", s.move_gap);
-  visit("portion", s.mover.portion_slots);
-  visit("op-bytes", s.mover.op_bytes);
-  visit("freeze-records", s.mover.freeze_records);
-  visit("freeze-limit", s.mover.freeze_limit);
-  visit("catch-up-bytes", s.mover.catch_up_bytes);
-  visit("precious-bytes", s.mover.precious_bytes);
-  visit("dirty-bytes", s.replica.shard.local.max_dirty_bytes);
+  VisitMoveSettings(s, visit);
   visit("batch-budget", s.replica.shard.rules.batch_budget_bytes);
   visit("queues", s.queues);
   visit("page-bytes", s.replica.shard.rules.limits.page_bytes);
