@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "pkg/base/settled_clock.h"
 #include "pkg/shard/feature_versions.h"
 
 namespace kdb::sim {
@@ -30,7 +31,7 @@ void BoundsWatch::Look() {
     const auto [entry, is_new] = groups_.try_emplace(servers->gid());
     Group& group = entry->second;
     if (is_new) {
-      group.most = {error_ms, error_ms};
+      group.most = group.followed = {error_ms, error_ms};
       for (const auto& server : servers->servers()) {
         machines_[server->endpoint()].errors = group.most;
       }
@@ -74,7 +75,8 @@ void BoundsWatch::LookAt(const ServerGroup& servers, Group& group) {
     group.level = std::max(group.level, leader->kv()->replica().apply_level());
   }
   const Timeline::Time now = world_.loop.Now();
-  bounds.moved_ms.Set(now, group.most.width() + std::llround(group.drift_ms));
+  group.followed.Add(group.most);
+  bounds.moved_ms.Set(now, group.followed.width() + std::llround(group.drift_ms));
   bounds.delay_ms.Set(now, std::min(group.most.low - all.low, group.failovers * kFailoverDelayMs));
 }
 
@@ -108,14 +110,19 @@ void BoundsWatch::AddMajority(const ServerGroup& servers, const std::vector<raft
 }
 
 // A new leader without a proven anchor may lag by all that a clock was set back, until its log time
-// has caught up.
+// has caught up. If most clocks have jumped, they may have done so just before their reboot. They
+// then overstate the outage, and the credit may go as far as any clock.
 void BoundsWatch::NoteLag(const SimServer& leader, const Range& all, Group& group,
                           Timeline& lag_ms) {
   const raft::Term term = leader.member()->group().leadership().term;
   int64_t most_ms = lag_ms.last();
   if (term > group.term && group.term != 0) {
     ++group.failovers;
-    if (!machines_[leader.endpoint()].anchored) most_ms = all.width();
+    if (!machines_[leader.endpoint()].anchored) {
+      most_ms = all.width();
+      const std::chrono::milliseconds moved(group.most.width());
+      if (moved > SettledClock::kMaxStep) group.followed.Add(all);
+    }
   }
   group.term = std::max(group.term, term);
   const Timeline::Time now = world_.loop.Now();

@@ -38,7 +38,8 @@ class BoundsWatch {
     std::optional<raft::Index> anchored_after;  // a leader has stamped an entry beyond this one
   };
   struct Group {
-    Range most;  // of the clocks of most voters
+    Range most;      // of the clocks of most voters
+    Range followed;  // also of the other clocks that a credit may have followed
     double drift_ms = 0;
     raft::Term term = 0;
     int64_t failovers = 0;

@@ -57,6 +57,18 @@ TEST_F(BoundsWatchTest, OnlyMostClocksOfAGroupCount) {
   EXPECT_EQ(Most(world_.expiry.skew_ms), 4000);
 }
 
+TEST_F(BoundsWatchTest, AMinorityCountsOnlyAfterARebootAndAJumpOfMostClocks) {
+  Server(0).machine().clock.JumpWall(9000);
+  RestartAll(End::kPowerOff);
+  EXPECT_EQ(Most(GroupBounds(1).moved_ms), 0);
+  Pass(std::chrono::seconds(8));
+  Server(1).machine().clock.JumpWall(4000);
+  RestartAll(End::kKill);
+  EXPECT_EQ(Most(GroupBounds(1).moved_ms), 4000);
+  RestartAll(End::kPowerOff);
+  EXPECT_EQ(Most(GroupBounds(1).moved_ms), 9000);
+}
+
 TEST_F(BoundsWatchTest, DriftAddsUp) {
   Server(0).machine().SetDrift(10'000);
   Pass(std::chrono::seconds(2));
