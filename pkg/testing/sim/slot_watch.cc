@@ -153,7 +153,8 @@ absl::StatusOr<SlotWatch::Seen> SlotWatch::Read(const storage::Reader& state, sh
     }
     seen.newest_rev = std::max(seen.newest_rev, head.rev);
     seen.newest_copy = std::max(seen.newest_copy, head.mark.id);
-    if (!head.expire_ms.has_value()) seen.lasting_digest += HashWithoutMark(it->key(), head);
+    const bool can_expire = head.expire_ms.has_value() || head.fields.count > 0;
+    if (!can_expire) seen.lasting_digest += HashWithoutMark(it->key(), head);
   }
   KDB_RETURN_IF_ERROR(it->status());
   return seen;

@@ -85,7 +85,7 @@ class SlotWatch {
     uint64_t flushed = 0;      // the rev before the last flush of the slot's second database
     SlotDigest digest;
     bool shares_generation = false;
-    uint64_t lasting_digest = 0;  // of the heads without an expiry, apart from their marks
+    uint64_t lasting_digest = 0;  // of the heads in which nothing expires, apart from their marks
   };
   struct Group {
     uint64_t applied = 0;
