@@ -61,7 +61,7 @@ class Proposer {
   // Log time for the members' anchors. 0 unless this member leads in `term`, and its log time is
   // kv::LogClock::Trusted.
   int64_t AnchorTimeMs(raft::Term term);
-  // Whether this leader's log time is not trusted, or was not at a stamp since the last call.
+  // Whether log time is untrusted now, or was when an entry was stamped since the last call.
   bool InDoubt();
   // For wall times of clients, as LogClock says; nullopt: this leader is not Synced.
   std::optional<exec::LogCalendar> Calendar();

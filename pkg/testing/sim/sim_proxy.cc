@@ -76,6 +76,7 @@ void SimProxy::OnCatalog(const catalog::Catalog& catalog) {
 void SimProxy::Kill() {
   if (!running()) return;
   world_.trace.Note(name_, "killed");
+  world_.troubles.proxy_died_at = world_.loop.Now();
   gossip_.reset();
   follower_.reset();
   blocked_.reset();

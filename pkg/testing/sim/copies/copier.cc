@@ -60,7 +60,9 @@ void Copier::Step() {
 // "If the proxy dies, the copy has no effect, and the source takes writes again after 3 s."
 bool Copier::MayFailWith(Troubles::Time began, std::string_view error) const {
   const std::chrono::milliseconds lease(world_.scenario.replica.shard.rules.limits.copy_lease_ms);
-  return (world_.troubles.WasHindered(began) &&
+  const std::optional<Troubles::Time> died_at = world_.troubles.proxy_died_at;
+  const bool may_meet_lease = died_at && began < *died_at + lease + Troubles::kSpareTime;
+  return (may_meet_lease &&
           world_.troubles.ExcusesSilence(world_.scenario, began + lease, error)) ||
          world_.troubles.ExcusesRefusal(world_.scenario, began, error) ||
          error == "ERR no such key" ||

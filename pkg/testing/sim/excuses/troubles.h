@@ -61,6 +61,7 @@ struct Troubles {
   Time served_at{0};
   SpareTime spare;  // adds up the time in which they served without a backlog
   Time hindered_until{0};
+  std::optional<Time> proxy_died_at;
   Time slowed_until{0};  // by the network's weather or a slow disk
   // Since then, all shard groups have had one feature version, which has all commands. The
   // proxies have had the time to learn that.

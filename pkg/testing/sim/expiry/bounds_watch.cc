@@ -34,6 +34,7 @@ void BoundsWatch::Look() {
       group.most = group.followed = {error_ms, error_ms};
       for (const auto& server : servers->servers()) {
         machines_[server->endpoint()].errors = group.most;
+        machines_[server->endpoint()].error_ms = error_ms;
       }
     }
     LookAt(*servers, group);
@@ -55,6 +56,8 @@ void BoundsWatch::LookAt(const ServerGroup& servers, Group& group) {
     const int64_t error_ms = ErrorOfClock(*server);
     machine.errors.Add({error_ms, error_ms});
     all.Add(machine.errors);
+    const std::chrono::milliseconds step(error_ms - std::exchange(machine.error_ms, error_ms));
+    machine.jumped_forward |= step > SettledClock::kMaxStep;
     const bool rebooted =
         std::exchange(machine.power_losses, server->power_losses()) != server->power_losses();
     if (rebooted || !server->identity().birth || server->KnownLevel() < kv::kApplyLevel) {
@@ -70,7 +73,7 @@ void BoundsWatch::LookAt(const ServerGroup& servers, Group& group) {
       AddMajority(servers, conf.voters, group.most);
       if (!conf.voters_outgoing.empty()) AddMajority(servers, conf.voters_outgoing, group.most);
     }
-    NoteLag(*leader, all, group, bounds.lag_ms);
+    NoteLag(servers, all, group, bounds.lag_ms);
     NoteAnchors(servers, *leader);
     group.level = std::max(group.level, leader->kv()->replica().apply_level());
   }
@@ -109,20 +112,31 @@ void BoundsWatch::AddMajority(const ServerGroup& servers, const std::vector<raft
   for (const Range& errors : clocks) most.Add(errors);
 }
 
+// "Most members have rebooted, and most clocks have moved forward during that outage or in the
+// minute before it." An anchor can lack a jump that log time has. A run's faults last under a
+// minute.
+bool BoundsWatch::MayOverstateOutage(const ServerGroup& servers) const {
+  size_t rebooted = 0;
+  size_t jumped = 0;
+  for (const auto& server : servers.servers()) {
+    const Machine& machine = machines_.at(server->endpoint());
+    rebooted += machine.anchored ? 0 : 1;
+    jumped += machine.jumped_forward ? 1 : 0;
+  }
+  return std::min(rebooted, jumped) > world_.scenario.servers / size_t{2};
+}
+
 // A new leader without a proven anchor may lag by all that a clock was set back, until its log time
-// has caught up. If most clocks have jumped, they may have done so just before their reboot. They
-// then overstate the outage, and the credit may go as far as any clock.
-void BoundsWatch::NoteLag(const SimServer& leader, const Range& all, Group& group,
+// has caught up.
+void BoundsWatch::NoteLag(const ServerGroup& servers, const Range& all, Group& group,
                           Timeline& lag_ms) {
+  const SimServer& leader = *servers.leader();
   const raft::Term term = leader.member()->group().leadership().term;
   int64_t most_ms = lag_ms.last();
   if (term > group.term && group.term != 0) {
     ++group.failovers;
-    if (!machines_[leader.endpoint()].anchored) {
-      most_ms = all.width();
-      const std::chrono::milliseconds moved(group.most.width());
-      if (moved > SettledClock::kMaxStep) group.followed.Add(all);
-    }
+    if (!machines_[leader.endpoint()].anchored) most_ms = all.width();
+    if (MayOverstateOutage(servers)) group.followed.Add(all);
   }
   group.term = std::max(group.term, term);
   const Timeline::Time now = world_.loop.Now();

@@ -33,6 +33,8 @@ class BoundsWatch {
   };
   struct Machine {
     Range errors;
+    int64_t error_ms = 0;  // at the last look
+    bool jumped_forward = false;
     uint64_t power_losses = 0;
     bool anchored = false;
     std::optional<raft::Index> anchored_after;  // a leader has stamped an entry beyond this one
@@ -48,7 +50,8 @@ class BoundsWatch {
 
   void LookAt(const ServerGroup& servers, Group& group);
   void NoteDrift(const ServerGroup& servers, Group& group) const;
-  void NoteLag(const SimServer& leader, const Range& all, Group& group, Timeline& lag_ms);
+  void NoteLag(const ServerGroup& servers, const Range& all, Group& group, Timeline& lag_ms);
+  bool MayOverstateOutage(const ServerGroup& servers) const;
   void NoteAnchors(const ServerGroup& servers, const SimServer& leader);
   void AddMajority(const ServerGroup& servers, const std::vector<raft::NodeId>& voters,
                    Range& most) const;

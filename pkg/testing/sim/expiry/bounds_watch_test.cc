@@ -69,6 +69,14 @@ TEST_F(BoundsWatchTest, AMinorityCountsOnlyAfterARebootAndAJumpOfMostClocks) {
   EXPECT_EQ(Most(GroupBounds(1).moved_ms), 9000);
 }
 
+TEST_F(BoundsWatchTest, AMinorityDoesNotCountAfterMostClocksWereSetBack) {
+  Server(0).machine().clock.JumpWall(9000);
+  Server(1).machine().clock.JumpWall(-2000);
+  Server(2).machine().clock.JumpWall(-2000);
+  RestartAll(End::kPowerOff);
+  EXPECT_EQ(Most(GroupBounds(1).moved_ms), 2000);
+}
+
 TEST_F(BoundsWatchTest, DriftAddsUp) {
   Server(0).machine().SetDrift(10'000);
   Pass(std::chrono::seconds(2));
