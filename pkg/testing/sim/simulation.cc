@@ -402,12 +402,9 @@ bool Simulation::AwaitsNewMember(const catalog::Move& move) const {
 // Nothing is broken any more, so clients must notice nothing of one more rebalance.
 bool Simulation::ScaleWithoutFaults() {
   if (!world_.scenario.moves) return true;
-  // Probes for a leaving group go through another one. So they do not show that a proxy still
-  // waits for that group's dead leader, and the rebalance may keep the group.
-  const bool any_leaves = std::ranges::any_of(world_.catalog.groups(), [](const auto& group) {
-    return group.state() == catalog::Group::LEAVING;
-  });
-  if (any_leaves) world_.loop.RunFor(2 * pubsub::kLeaderSilence);
+  // Probes for a group that has ever begun to leave go through another one. So they do not show
+  // that a proxy still waits for that group's dead leader, and the rebalance may keep the group.
+  world_.loop.RunFor(2 * pubsub::kLeaderSilence);
   messages_.Probe();
   if (!Require(Poll([this] { return messages_.AllAreConnected(); }, kProgressLimit),
                "a proxy gets no messages from some group")) {
