@@ -46,7 +46,7 @@ def warned(servers):
 
 def main(test):
     shift = test.work / "shift"
-    shift.write_bytes(struct.pack("<q", -3600))
+    shift.write_bytes(struct.pack("<q", 0))
     with Deployment(test) as cluster:
         servers = cluster.groups[1] = [cluster.server("kv", f"kv-{n}") for n in range(3)]
         slow = servers[2]
@@ -56,6 +56,11 @@ def main(test):
         await_probe(servers, "/readyz")
         cluster.ctl("shard", "move", 1, "0-1023")
         missing = wait_for("a leader with a right clock", lambda: leader_other_than(cluster, slow), 60)
+        # A group's first leader has no anchor, so it would rightly warn if it heard the slow clock first.
+        kill([slow])
+        shift.write_bytes(struct.pack("<q", -3600))
+        start([slow])
+        await_probe([slow], "/readyz")
         others = [server for server in servers if server is not missing]
         with cluster.client() as client:
             await_write(client)
