@@ -11,9 +11,7 @@
 
 #include "pkg/net/address.h"
 #include "pkg/proxy/demotion.h"
-#include "pkg/redis/producer_defaults.h"
 #include "pkg/rounds/coordinator.h"
-#include "pkg/shard/feature_versions.h"
 
 namespace kdb::proxy {
 namespace {
@@ -24,14 +22,6 @@ constexpr auto kPauseCheck = std::chrono::milliseconds(10);
 constexpr auto kHoldInterval = std::chrono::seconds(1);
 // Connections to members that wait for their use, of all threads: fewer than kProxyDescriptors.
 constexpr size_t kMaxHeldLinks = 384;
-
-void AddHandlers(std::span<const redis::Command> commands,
-                 std::unordered_map<const redis::Command*, LocalHandler>* handlers) {
-  for (const redis::Command& command : commands) {
-    if (LocalHandler handler = FindLocalHandler(command.name)) handlers->emplace(&command, handler);
-    AddHandlers(command.subcommands, handlers);
-  }
-}
 
 routing::RouterOptions WithPushListener(routing::RouterOptions options,
                                         std::function<void(const routing::ShardOp&)> listener) {
@@ -71,15 +61,10 @@ IoThread::IoThread(const IoThreadOptions& options, IoShared& shared, uint64_t se
                kMaxTrackedItems / static_cast<size_t>(options.threads), {seed, ~seed}),
       monitors_(shared.monitors, executor_),
       work_(io_.get_executor()) {
-  for (const redis::Command* command : redis::AllCommands()) {
-    AddHandlers(std::span(command, 1), &handlers_);
-  }
   router_->lines().SetHangUpCheck([this] { CheckHangUps(); });
   router_->SetFence([this](uint64_t gid, Task then) { subscribers_.Fence(gid, std::move(then)); });
   if (options.index != 0) return;
-  events_keeper_.emplace(*router_);
-  idmp_keeper_.emplace(*router_, redis::kKdbIdmp, redis::kKdbSetIdmp);
-  function_keeper_.emplace(*router_);
+  keepers_.emplace(*router_);
   // The uplink knows them as one more receiver, after those of all threads.
   waiters_ = std::make_unique<blocking::Waiters>(blocking::Waiters::Parts{
       shards_, shared.pubsub, static_cast<size_t>(options.threads), seed, executor_, clock(),
@@ -341,11 +326,6 @@ void IoThread::CutOffLargest() {
   }
 }
 
-LocalHandler IoThread::LocalHandlerOf(const redis::Command& command) const {
-  auto handler = handlers_.find(&command);
-  return handler == handlers_.end() ? nullptr : handler->second;
-}
-
 // --- The rest.
 
 void IoThread::SetCatalog(std::shared_ptr<const shard::SlotTable> table) {
@@ -356,10 +336,7 @@ void IoThread::SetCatalog(std::shared_ptr<const shard::SlotTable> table) {
     router_->SetCatalog(table);
     if (table->version() >= catalog_version_.load()) SetDemoted(table->catalog().has_demotion());
     catalog_version_.store(std::max(catalog_version_.load(), table->version()));
-    if (events_keeper_) events_keeper_->SetCatalog(*table);
-    if (idmp_keeper_ && shard::IsFinalized(table->catalog().apply_level()))
-      idmp_keeper_->SetCatalog(*table);
-    if (function_keeper_) function_keeper_->SetCatalog(*table);
+    if (keepers_) keepers_->SetCatalog(*table);
     if (!draining_) links_.Hold();
   });
 }
@@ -381,9 +358,7 @@ void IoThread::Drain(std::chrono::milliseconds grace) {
     draining_ = true;
     shard_probe_.Stop();
     tracking_check_.Stop();
-    if (events_keeper_) events_keeper_->Stop();
-    if (idmp_keeper_) idmp_keeper_->Stop();
-    if (function_keeper_) function_keeper_->Stop();
+    if (keepers_) keepers_->Stop();
     if (waiters_ != nullptr) waiters_->Drain(clock().Monotonic() + grace);
     for (const auto& [id, connection] : connections_) connection->Retire();
     DrainSilent(options_.last_command);
@@ -496,9 +471,7 @@ void IoThread::Tick() {
     shard_probe_.Turn(clock().Monotonic());
     tracking_check_.Turn(clock().Monotonic());
     shared_.cross_slots.Add(router_->TakeCrossSlots());
-    if (events_keeper_) events_keeper_->Turn(clock().Monotonic());
-    if (idmp_keeper_) idmp_keeper_->Turn(clock().Monotonic());
-    if (function_keeper_) function_keeper_->Turn(clock().Monotonic());
+    if (keepers_) keepers_->Turn(clock().Monotonic());
   }
   CutOffLargest();  // a client that reads nothing has no Turn
   WatchMemory();

@@ -26,9 +26,8 @@
 #include "pkg/proxy/connection.h"
 #include "pkg/proxy/cross_slot_reporter.h"
 #include "pkg/proxy/diagnostics/monitors.h"
-#include "pkg/proxy/events_keeper.h"
-#include "pkg/proxy/function_copies.h"
 #include "pkg/proxy/hang_ups.h"
+#include "pkg/proxy/keepers.h"
 #include "pkg/proxy/push/subscriber_index.h"
 #include "pkg/proxy/push/tracker.h"
 #include "pkg/proxy/push/tracking_check.h"
@@ -161,7 +160,6 @@ class IoThread {
   bool keeps_clients() const { return keeps_clients_; }
   // While that is so, closes those here that have most.
   void CutOffLargest();
-  LocalHandler LocalHandlerOf(const redis::Command& command) const;
   // Has every thread publish its counts, and then calls `done` on this one.
   void CollectCounts(absl::AnyInvocable<void()> done);
   // Its Turn comes at the end of this turn of the loop.
@@ -206,14 +204,11 @@ class IoThread {
   net::Dialer dialer_;
   routing::FrameShardLinkFactory links_;
   CommandStats stats_;
-  std::unordered_map<const redis::Command*, LocalHandler> handlers_;
   std::vector<char> scratch_;
   std::unique_ptr<routing::Router> router_;
   std::unique_ptr<rounds::Coordinator> coordinator_;  // runs the ops that span groups
   ShardProbe shard_probe_;
-  std::optional<EventsKeeper> events_keeper_;      // the first thread has it
-  std::optional<EventsKeeper> idmp_keeper_;        // the same
-  std::optional<FunctionKeeper> function_keeper_;  // and this one
+  std::optional<Keepers> keepers_;  // only the first thread has them
   blocking::RouterShards shards_;
   std::unique_ptr<blocking::Waiters> waiters_;
   SubscriberIndex subscribers_;

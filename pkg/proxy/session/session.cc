@@ -283,7 +283,7 @@ std::optional<std::string> Session::Dispatch(const redis::Command& command, ArgS
     tracking_.Stop();
     StopMonitoring();
   }
-  const LocalHandler handler = thread_.LocalHandlerOf(command);
+  const LocalHandler handler = FindLocalHandler(command.name);
   if (handler == nullptr) return resp::ErrorReply("ERR the proxy does not run this command here");
   connection_.info();  // for commands that describe this connection
   const bool alone = RunsAlone(command) && execution_ == nullptr;
