@@ -12,10 +12,10 @@
 #include "pkg/exec/keyspace/database.h"
 #include "pkg/exec/keyspace/ordered_scan.h"
 #include "pkg/exec/keyspace/watch.h"
-#include "pkg/exec/lenders.h"
 #include "pkg/exec/limits/admission.h"
 #include "pkg/exec/scripting/script_runner.h"
 #include "pkg/kv/awaited_keys.h"
+#include "pkg/kv/loans/loan_rules.h"
 #include "pkg/kv/loans/op_keys.h"
 #include "pkg/kv/moves/importer.h"
 #include "pkg/kv/role/demoted_ops.h"
@@ -25,10 +25,6 @@
 #include "pkg/redis/one_group.h"
 #include "pkg/redis/receivers.h"
 #include "pkg/redis/runs_script.h"
-#include "pkg/redis/table/cluster_rows.h"
-#include "pkg/redis/table/hold_rows.h"
-#include "pkg/redis/table/internal_commands.h"
-#include "pkg/redis/table/stream_rule_rows.h"
 #include "pkg/resp/reply_writer.h"
 #include "pkg/wire/block_rule.h"
 
@@ -57,33 +53,6 @@ bool HasAnyOf(const RefusedSlots* refused, const auto& slots) {
   return refused != nullptr && std::ranges::any_of(slots, [refused](uint16_t slot) {
            return slot < shard::kSlots && (*refused)[slot];
          });
-}
-
-// Commands without keys would starve beside rounds. Only flushes and the KV API's scan wait, and a
-// change of the hold on expiry or of an event rule, which a parcel has already taken to the home.
-bool IgnoresLoans(const wire::Op& op, uint32_t level) {
-  const redis::Command* command = nullptr;
-  if (op.kind != wire::OpKind::kSingle || op.commands.size() != 1 ||
-      !exec::ResolveOnShard(op.commands[0], &command, level).ok()) {
-    return false;
-  }
-  if (command == &redis::kKdbSlotKeys) return true;
-  if (command->has_keys() || command == &redis::kKdbScan || command == &redis::kKdbSetHold ||
-      command == &redis::kKdbSetStreamRule) {
-    return false;
-  }
-  return (command->flags & redis::kWrite) == 0 ||
-         (command->categories & redis::acl::kKeyspace) == 0;
-}
-
-// A run has only the records of keys, and from kOrderLevel on their names and counts.
-bool MayBorrow(const redis::Command& command, const wire::CommandArgs& args,
-               const exec::Environment& env) {
-  if (command.is(redis::kAnyGroup)) return true;
-  if (redis::ReadsOnlyNames(command)) return exec::LendersOf(env) != nullptr;
-  return !redis::NeedsOneGroup(command, args, env.database) && !IsImport(command) &&
-         &command != &redis::kKdbSlotKeys &&
-         (command.has_keys() || !command.is(redis::kProxiesOnly));
 }
 
 }  // namespace
