@@ -1,4 +1,4 @@
-// What the sources of all providers' credentials have in common.
+// The sources of all providers' credentials share these types.
 #pragma once
 
 #include <chrono>

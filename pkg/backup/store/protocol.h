@@ -1,5 +1,5 @@
-// What differs between the HTTP APIs of S3, Google Cloud Storage and Azure Blob Storage. All three
-// write, read and delete an object by PUT, GET and DELETE of its URL.
+// A protocol hides how the HTTP APIs of S3, Google Cloud Storage and Azure Blob Storage differ. All
+// three write, read and delete an object by PUT, GET and DELETE of its URL.
 #pragma once
 
 #include <cstdint>

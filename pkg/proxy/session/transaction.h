@@ -17,7 +17,7 @@
 
 namespace kdb::proxy {
 
-// Of queued commands, watched keys and conditions, with what keeping them takes.
+// Limits the memory of queued commands, watched keys and conditions, with their overhead.
 inline constexpr size_t kMaxQueuedBytes = 32 << 20;
 // A command takes this beside its arguments: its QueuedCommand, its place among the replies of
 // EXEC, and the allocator's rounding.
