@@ -8,7 +8,7 @@ if(prefix STREQUAL "/usr")
 endif()
 
 file(READ ${KDB_PACKAGING}/common.service common)
-foreach(settings archive.env kv.yaml meta.yaml proxy.yaml)
+foreach(settings archive.env kv.yaml meta.yaml proxy.yaml standby.env)
   get_filename_component(server ${settings} NAME_WE)
   set(unit ${KDB_UNITS}/kdb-${server}.service)
   configure_file(${KDB_PACKAGING}/kdb-${server}.service.in ${unit} @ONLY)

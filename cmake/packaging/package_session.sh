@@ -30,9 +30,12 @@ start() {
   pid[$name]=$!
 }
 
+# stop NAME [CODE]: expects that exit code, or 0.
 stop() {
+  local code=0
   kill "${pid[$1]}"
-  wait "${pid[$1]}" || fail "$1 ended with $? when it was stopped"
+  wait "${pid[$1]}" || code=$?
+  [ "$code" -eq "${2:-0}" ] || fail "$1 ended with $code when it was stopped"
 }
 
 # await SECONDS COMMAND...: repeats it until it succeeds.
@@ -53,7 +56,7 @@ expect() {
   [ "$got" = "$want" ] || fail "$*: got '$got', not '$want'"
 }
 
-systemd-analyze verify --man=no "$units"/kdb-{meta,kv,proxy,archive}.service || fail "systemd finds fault with the units"
+systemd-analyze verify --man=no "$units"/kdb-{meta,kv,proxy,archive,standby}.service || fail "systemd finds fault with the units"
 [ -z "$(dpkg --verify eraftkdb)" ] || fail "installed files differ from the package's: $(dpkg --verify eraftkdb)"
 ! compgen -G '/etc/systemd/system/*.wants/kdb-*' >/dev/null || fail "the package enables its units"
 
@@ -85,6 +88,20 @@ for server in kdb-kv kdb-proxy; do start "$server"; done
 await 60 redis-cli -e get greeting
 expect hello redis-cli get greeting
 for server in kdb-proxy kdb-kv; do stop "$server"; done
+
+# Empty servers become a standby of that archive. systemd must take neither a stop nor the promotion for a failure.
+rm -r /var/lib/eraftkdb/{meta,kv}
+sed -i 's/^#KDB_STORE=/KDB_STORE=/' /etc/eraftkdb/standby.env
+for server in kdb-meta kdb-kv kdb-standby; do start "$server"; done
+await 60 test -s /var/lib/eraftkdb/standby/kdb-standby/progress
+stop kdb-standby "$(setting kdb-standby SuccessExitStatus)"
+start kdb-standby
+timeout 120 "${kdbctl[@]}" promote --drill
+wait "${pid[kdb-standby]}" || fail "kdb-standby ended with $? after the promotion"
+start kdb-proxy
+await 60 redis-cli -e get greeting
+expect hello redis-cli get greeting
+for server in kdb-proxy kdb-kv kdb-meta; do stop "$server"; done
 
 # TLS, as docs/linux.md sets it up.
 kdbctl certs issue /root/certs
