@@ -754,3 +754,93 @@ tests:
           - {value: 1, labels: '{alertname="KdbArchiveGap", severity="warning", namespace="a", app_kubernetes_io_instance="later"}'}
           - {value: 1, labels: '{alertname="KdbArchiveGap", severity="warning", namespace="a", app_kubernetes_io_instance="start"}'}
       - {eval_time: 75m, expr: *firing}
+
+  - name: a standby that follows alerts nobody, although it has no proxies and owns no slots
+    interval: 1m
+    input_series:
+      - {series: 'kdb_operator_leading{namespace="op"}', values: 1x30}
+      - {series: 'kdb_cluster_paused{namespace="op", cluster_namespace="a", cluster_name="my"}', values: 0x30}
+      - {series: 'kdb_cluster_members_wanted{namespace="op", cluster_namespace="a", cluster_name="my", group="1"}', values: 1x30}
+      - {series: 'kdb_cluster_members_healthy{namespace="op", cluster_namespace="a", cluster_name="my", group="1"}', values: 1x30}
+      - {series: 'kdb_cluster_proxies_wanted{namespace="op", cluster_namespace="a", cluster_name="my"}', values: 0x30}
+      - {series: 'kdb_cluster_proxies_ready{namespace="op", cluster_namespace="a", cluster_name="my"}', values: 0x30}
+      - {series: 'kdb_cluster_condition{namespace="op", cluster_namespace="a", cluster_name="my", type="Available", status="False", reason="Standby"}', values: 1x30}
+      - {series: 'kdb_cluster_condition{namespace="op", cluster_namespace="a", cluster_name="my", type="Standby", status="True", reason="Following"}', values: 1x30}
+      - {series: 'up{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", app_kubernetes_io_name="eraftkdb"}', values: 1x30}
+      - {series: 'kdb_raft_is_leader{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1"}', values: 1x30}
+      - {series: 'kdb_apply_owned_slots{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1"}', values: 0x30}
+      # The replayer restarts, and has no point at first.
+      - {series: 'up{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="standby", pod="old", app_kubernetes_io_name="eraftkdb"}', values: 1x9 stale}
+      - {series: 'kdb_standby_timestamp_seconds{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="standby", pod="old"}', values: -15+60x9 stale}
+      - {series: 'up{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="standby", pod="new", app_kubernetes_io_name="eraftkdb"}', values: _x11 1x19}
+      - {series: 'kdb_standby_timestamp_seconds{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="standby", pod="new"}', values: _x11 0 705+60x18}
+      # Prometheus scrapes only the operator.
+      - {series: 'kdb_cluster_condition{namespace="op", cluster_namespace="a", cluster_name="unscraped", type="Standby", status="True", reason="Following"}', values: 1x30}
+    promql_expr_test:
+      - {eval_time: 12m, expr: *firing}
+      - {eval_time: 16m, expr: *firing}
+      - {eval_time: 25m, expr: *firing}
+
+  - name: each standby alerts for itself if it lags, fills or lacks its replayer, until it is promoted
+    interval: 1m
+    input_series:
+      - {series: 'kdb_cluster_condition{namespace="op", cluster_namespace="a", cluster_name="fine", type="Standby", status="True", reason="Following"}', values: 1x30}
+      - {series: 'kdb_standby_timestamp_seconds{namespace="a", app_kubernetes_io_instance="fine", app_kubernetes_io_component="standby"}', values: -60+60x30}
+      - {series: 'kdb_cluster_condition{namespace="op", cluster_namespace="a", cluster_name="lags", type="Standby", status="False", reason="Behind"}', values: 1x30}
+      - {series: 'kdb_standby_timestamp_seconds{namespace="a", app_kubernetes_io_instance="lags", app_kubernetes_io_component="standby"}', values: -61+60x14 890+60x15}
+      - {series: 'kdb_cluster_condition{namespace="op", cluster_namespace="a", cluster_name="fills", type="Standby", status="False", reason="Filling"}', values: 1x30}
+      - {series: 'kdb_standby_timestamp_seconds{namespace="a", app_kubernetes_io_instance="fills", app_kubernetes_io_component="standby"}', values: 0x14 890+60x15}
+      - {series: 'kdb_cluster_condition{namespace="op", cluster_namespace="a", cluster_name="pending", type="Standby", status="False", reason="Creating"}', values: 1x30}
+      - {series: 'kdb_cluster_condition{namespace="op", cluster_namespace="a", cluster_name="promoted", type="Standby", status="False", reason="Behind"}', values: 1x14 stale}
+      - {series: 'kdb_cluster_condition{namespace="op", cluster_namespace="a", cluster_name="promoted", type="Standby", status="False", reason="Promoted"}', values: _x15 1x15}
+      - {series: 'kdb_cluster_condition{namespace="op", cluster_namespace="a", cluster_name="asleep", type="Standby", status="Unknown", reason="Hibernated"}', values: 1x30}
+    promql_expr_test:
+      - {eval_time: 4m30s, expr: *firing}
+      - eval_time: 10m
+        expr: *firing
+        exp_samples:
+          - {value: 1, labels: '{alertname="KdbStandbyBehind", severity="warning", namespace="a", app_kubernetes_io_instance="lags"}'}
+          - {value: 1, labels: '{alertname="KdbStandbyBehind", severity="warning", namespace="a", app_kubernetes_io_instance="fills"}'}
+          - {value: 1, labels: '{alertname="KdbStandbyBehind", severity="warning", namespace="a", app_kubernetes_io_instance="pending"}'}
+          - {value: 1, labels: '{alertname="KdbStandbyBehind", severity="warning", namespace="a", app_kubernetes_io_instance="promoted"}'}
+      - eval_time: 16m
+        expr: *firing
+        exp_samples:
+          - {value: 1, labels: '{alertname="KdbStandbyBehind", severity="warning", namespace="a", app_kubernetes_io_instance="pending"}'}
+
+  - name: without an operator, a dead replayer alerts until the promotion, and is no group that lacks a leader
+    interval: 1m
+    input_series:
+      - {series: 'up{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", app_kubernetes_io_name="eraftkdb"}', values: 1x30}
+      - {series: 'kdb_raft_is_leader{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1"}', values: 1x30}
+      - {series: 'kdb_apply_owned_slots{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1"}', values: 0x14 1024x15}
+      - {series: 'up{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="standby", app_kubernetes_io_name="eraftkdb"}', values: 1x4 0x25}
+      - {series: 'kdb_standby_timestamp_seconds{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="standby"}', values: -15+60x4 stale}
+      - {series: 'up{namespace="a", app_kubernetes_io_instance="never", app_kubernetes_io_component="standby", app_kubernetes_io_name="eraftkdb"}', values: 0x30}
+    promql_expr_test:
+      - eval_time: 9m
+        expr: *firing
+        exp_samples:
+          - {value: 1, labels: '{alertname="KdbStandbyBehind", severity="warning", namespace="a", app_kubernetes_io_instance="never"}'}
+      - eval_time: 11m
+        expr: *firing
+        exp_samples:
+          - {value: 1, labels: '{alertname="KdbStandbyBehind", severity="warning", namespace="a", app_kubernetes_io_instance="my"}'}
+          - {value: 1, labels: '{alertname="KdbStandbyBehind", severity="warning", namespace="a", app_kubernetes_io_instance="never"}'}
+      - eval_time: 25m
+        expr: *firing
+        exp_samples:
+          - {value: 1, labels: '{alertname="KdbStandbyBehind", severity="warning", namespace="a", app_kubernetes_io_instance="never"}'}
+
+  - name: a demotion pages only while its final point is missing
+    interval: 1m
+    input_series:
+      - {series: 'kdb_cluster_condition{namespace="op", cluster_namespace="a", cluster_name="my", type="Available", status="False", reason="Demoted"}', values: 1x30}
+      - {series: 'kdb_cluster_condition{namespace="op", cluster_namespace="a", cluster_name="my", type="Demoted", status="True", reason="Demoted"}', values: 1x30}
+      - {series: 'kdb_cluster_condition{namespace="op", cluster_namespace="a", cluster_name="stuck", type="Available", status="False", reason="Demoted"}', values: 1x30}
+      - {series: 'kdb_cluster_condition{namespace="op", cluster_namespace="a", cluster_name="stuck", type="Demoted", status="False", reason="Demoting"}', values: 1x30}
+    promql_expr_test:
+      - eval_time: 25m
+        expr: *firing
+        exp_samples:
+          - {value: 1, labels: '{alertname="KdbClusterUnavailable", severity="critical", namespace="a", app_kubernetes_io_instance="stuck"}'}

@@ -140,6 +140,11 @@ class DashboardValuesTest(unittest.TestCase):
                   | server("shard-2-0", kdb_raft_elected_timestamp_seconds="0 5x19"))
         self.shows("overview", "Last failover", series, {120: 100})
 
+    def test_standby_lag_grows_without_the_replayer_and_ends_with_the_promotion(self) -> None:
+        series = (server("standby-0", up="1x5 0x14", kdb_standby_timestamp_seconds="0 0 48+30x3 stale")
+                  | leader("shard-1-0", kdb_apply_owned_slots="0x9 1024x10"))
+        self.shows("overview", "Standby lag", series, {30: None, 90: 12, 110: 12, 240: 102, 300: None})
+
     def test_an_operator_that_vanishes_leaves_a_zero(self) -> None:
         self.shows("operator", "Working operators", {"kdb_operator_leading": "1 1 stale"}, {30: 1, 120: 0})
 

@@ -50,6 +50,22 @@ groups:
               "app_kubernetes_io_instance", "$1", "cluster_name", "(.*)")
           )
 
+      # The standbys that should follow a primary. The operator decides. Without it, a standby has a replayer among its targets,
+      # and its groups own no slots before the promotion.
+      - record: kdb:standby
+        expr: |
+          group by (namespace, app_kubernetes_io_instance) (
+            kdb:condition{type="Standby", reason!~"Promoted|Hibernated|Deleting"}
+            or (
+              up{app_kubernetes_io_name="eraftkdb", app_kubernetes_io_component="standby"}
+              unless on (namespace, app_kubernetes_io_instance) (kdb:condition or kdb_apply_owned_slots > 0)
+            )
+          )
+
+      # The clusters that serve no clients on purpose. A demotion without its final point is an outage, because no successor can serve.
+      - record: kdb:not_serving
+        expr: kdb:standby or group by (namespace, app_kubernetes_io_instance) (kdb:condition{type="Demoted", status="True"})
+
       # 1 for a backup, archive or verification that is older than its limit. One that never happened has the time 0.
       # Outside Kubernetes, the archiver reports for itself. A dead archiver counts for as long as it is a target.
       - record: kdb:backup_overdue
@@ -84,7 +100,7 @@ groups:
             unless on (namespace, app_kubernetes_io_instance) kdb:condition{type=~"Ready|Available", reason=~"Deleting|Hibernated"}
             or (
               kdb_raft_is_leader
-              or up{app_kubernetes_io_name="eraftkdb", app_kubernetes_io_component!="archive"} == 0
+              or up{app_kubernetes_io_name="eraftkdb", app_kubernetes_io_component!~"archive|standby"} == 0
               or up{app_kubernetes_io_name="eraftkdb", app_kubernetes_io_component="proxy"}
               or (
                 kdb:needed unless (
@@ -111,6 +127,7 @@ groups:
           kdb:needed{app_kubernetes_io_component="proxy"}
           unless on (namespace, app_kubernetes_io_instance) (
             kdb:proxies_ready > 0
+            or kdb:not_serving
             or kdb:condition{type="Available", reason="Creating"}
             or (up{app_kubernetes_io_component="proxy"} == 1 unless on (namespace, app_kubernetes_io_instance) kdb:managed)
           )
@@ -138,6 +155,7 @@ groups:
             or kdb:without_proxy
             or kdb:condition{type="Available", status="False", reason!~"Creating|Deleting|Hibernated|NoProxies"}
           )
+          unless kdb:not_serving
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -258,8 +276,9 @@ groups:
           description: Finalize the upgrade, or roll it back.
           runbook_url: docs/alerts.md#kdbupgradenotfinalized
 
+      # A replayer ends at the promotion. Until then, KdbStandbyBehind covers it.
       - alert: KdbServerDown
-        expr: up{app_kubernetes_io_name="eraftkdb"} == 0
+        expr: up{app_kubernetes_io_name="eraftkdb", app_kubernetes_io_component!="standby"} == 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -612,6 +631,27 @@ groups:
           summary: "{{ $labels.app_kubernetes_io_instance }}: the archive has a gap."
           description: The times in the gap cannot be restored. The archiver takes a new full backup on its own.
           runbook_url: docs/alerts.md#kdbarchivegap
+
+      # The age is taken at the scrape, so rare scrapes do not add to it. The time is 0 during a fill, when no promotion is possible.
+      # If Prometheus has no target of the cluster, it believes the operator.
+      - alert: KdbStandbyBehind
+        expr: |
+          kdb:standby
+          unless on (namespace, app_kubernetes_io_instance) (
+            timestamp(kdb_standby_timestamp_seconds) - kdb_standby_timestamp_seconds <= 60
+            or (
+              kdb:condition{type="Standby", status="True"}
+              unless on (namespace, app_kubernetes_io_instance) up{app_kubernetes_io_name="eraftkdb"}
+            )
+          )
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ $labels.app_kubernetes_io_instance }}: the standby is over a minute behind, or its replayer is down.
+            `kdbctl status` shows the cause.
+          description: A failover would lose the newer writes. During its first fill, the standby cannot be promoted.
+          runbook_url: docs/alerts.md#kdbstandbybehind
 
       # The second part finds pods (their targets have the label `container`) whose operator was not seen for a day, or never.
       - alert: KdbOperatorAbsent
