@@ -73,6 +73,9 @@ var cases = []struct {
 	{"majority", loseMajorityAndRestore},       // with and without the other group's newer writes
 	{"rescue", rescueFromLostClaims},           // two of three, by the manual; the survivor is away for a while
 	{"twonodes", rescueFromLostNodes},          // with meta's majority; then they return
+	{"standby", maintainStandby},               // a repair, a restart and an upgrade before its promotion
+	{"switchover", switchOverAndBack},          // under a writer, and with a rollback on both sides
+	{"failover", drillAndFailOver},             // a drill, and then a forced promotion with its fence
 }
 
 // The longest cases move six or more members, and each move starts a placeholder first.
