@@ -62,7 +62,7 @@ func (r *region) explain() {
 		{"get", "pods"},
 		{"get", "kdb", `--output=jsonpath={range .items[*]}{.metadata.name}: {.status}{"\n"}{end}`},
 		{"exec", "my-meta-0", "--", "kdbctl", "--timeout=5", "status"},
-		logs("standby"), append(logs("standby"), "--previous"), logs("archive"),
+		logs("standby"), append(logs("standby"), "--previous"), logs("backup"),
 	} {
 		out, err := r.cluster.Run(ctx, "", append([]string{"kubectl", "--namespace=" + r.namespace}, args...)...)
 		if err != nil {
@@ -165,13 +165,16 @@ func (r *region) awaitPromoted(name string) {
 	r.Helper()
 	r.awaitTrue(name, "Available")
 	r.awaitReady(name, recovery)
-	r.awaitField("kdb/"+name, ".status.standby.promoted")
+	if promoted := r.awaitField("kdb/"+name, ".status.standby.promoted"); promoted != "true" {
+		r.Fatalf("%s serves clients, but status.standby.promoted is %s", name, promoted)
+	}
 }
 
 // awaitDemoted waits until `my` has stored its final point, and refuses reads and writes.
 func (r *region) awaitDemoted(successor *region) {
 	r.Helper()
 	r.awaitTrue("my", "Demoted")
+	r.awaitReady("my", recovery)
 	r.awaitStatus("demotion.successor", successor.id("my"))
 	r.awaitField("kdb/my", ".status.demotion.finalTime")
 	r.awaitReply(r.password(), "READONLY", "get", "first:string:0")

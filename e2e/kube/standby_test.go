@@ -47,6 +47,9 @@ func maintainStandby(e *env) {
 		east.promote("my", "Planned")
 		east.awaitPromoted("my")
 		east.expectKeys("my", keys)
+		east.until(recovery, "the replayer and its volume are gone", func() string {
+			return east.kubectl("get", "statefulsets,pods,persistentvolumeclaims", "--selector="+component("standby"), "--output=name")
+		})
 	})
 }
 
@@ -65,6 +68,7 @@ func switchOverAndBack(e *env) {
 		east.copyLogins(west)
 		east.installStandby("my", east.archive(), "--set=shards.count=2")
 		east.awaitTrue("my", "Standby")
+		east.awaitStatus("standby.loginWarnings", "")
 
 		// The writer stays with the west throughout, so a write that a second primary accepts is missing in the east.
 		writer := west.startLedger(west.groups(), 1)
@@ -98,7 +102,7 @@ func switchOverAndBack(e *env) {
 		})
 		east.awaitTrue("my", "BackupHealthy")
 		west.copyLogins(east)
-		west.installStandby("my", "--set-string=standby.cluster="+east.id("my"))
+		west.installStandby("my", "--set-string=standby.clusterID="+east.id("my"))
 		west.awaitTrue("my", "Standby")
 		east.fill("my", "east", 20)
 		keys := east.readKeys("my")
