@@ -769,6 +769,7 @@ tests:
       - {series: 'up{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", app_kubernetes_io_name="eraftkdb"}', values: 1x30}
       - {series: 'kdb_raft_is_leader{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1"}', values: 1x30}
       - {series: 'kdb_apply_owned_slots{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1"}', values: 0x30}
+      - {series: 'kdb_cluster_condition{namespace="op", cluster_namespace="a", cluster_name="my", type="BackupHealthy", status="Unknown", reason="Standby"}', values: 1x30}
       # The replayer restarts, and has no point at first.
       - {series: 'up{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="standby", pod="old", app_kubernetes_io_name="eraftkdb"}', values: 1x9 stale}
       - {series: 'kdb_standby_timestamp_seconds{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="standby", pod="old"}', values: -15+60x9 stale}
@@ -793,7 +794,9 @@ tests:
       - {series: 'kdb_cluster_condition{namespace="op", cluster_namespace="a", cluster_name="pending", type="Standby", status="False", reason="Creating"}', values: 1x30}
       - {series: 'kdb_cluster_condition{namespace="op", cluster_namespace="a", cluster_name="promoted", type="Standby", status="False", reason="Behind"}', values: 1x14 stale}
       - {series: 'kdb_cluster_condition{namespace="op", cluster_namespace="a", cluster_name="promoted", type="Standby", status="False", reason="Promoted"}', values: _x15 1x15}
-      - {series: 'kdb_cluster_condition{namespace="op", cluster_namespace="a", cluster_name="asleep", type="Standby", status="Unknown", reason="Hibernated"}', values: 1x30}
+      - {series: 'kdb_cluster_condition{namespace="op", cluster_namespace="a", cluster_name="asleep", type="Standby", status="False", reason="Hibernated"}', values: 1x30}
+      - {series: 'kdb_cluster_condition{namespace="op", cluster_namespace="a", cluster_name="deleted", type="Standby", status="False", reason="ReplayerDown"}', values: 1x30}
+      - {series: 'kdb_cluster_condition{namespace="op", cluster_namespace="a", cluster_name="deleted", type="Ready", status="False", reason="Deleting"}', values: 1x30}
     promql_expr_test:
       - {eval_time: 4m30s, expr: *firing}
       - eval_time: 10m

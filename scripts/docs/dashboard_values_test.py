@@ -145,6 +145,11 @@ class DashboardValuesTest(unittest.TestCase):
                   | leader("shard-1-0", kdb_apply_owned_slots="0x9 1024x10"))
         self.shows("overview", "Standby lag", series, {30: None, 90: 12, 110: 12, 240: 102, 300: None})
 
+    def test_a_cluster_that_serves_nobody_on_purpose_is_no_outage(self) -> None:
+        series = {f'kdb_cluster_condition{{cluster_name="{reason}", type="Available", status="False", reason="{reason}"}}': "1x20"
+                  for reason in ("Hibernated", "Standby", "Demoted", "NoLeader")}
+        self.shows("operator", "Not available", series, {60: 1})
+
     def test_an_operator_that_vanishes_leaves_a_zero(self) -> None:
         self.shows("operator", "Working operators", {"kdb_operator_leading": "1 1 stale"}, {30: 1, 120: 0})
 

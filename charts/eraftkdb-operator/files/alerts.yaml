@@ -55,7 +55,8 @@ groups:
       - record: kdb:standby
         expr: |
           group by (namespace, app_kubernetes_io_instance) (
-            kdb:condition{type="Standby", reason!~"Promoted|Hibernated|Deleting"}
+            kdb:condition{type="Standby", reason!="Promoted"}
+            unless on (namespace, app_kubernetes_io_instance) kdb:condition{reason=~"Deleting|Hibernated"}
             or (
               up{app_kubernetes_io_name="eraftkdb", app_kubernetes_io_component="standby"}
               unless on (namespace, app_kubernetes_io_instance) (kdb:condition or kdb_apply_owned_slots > 0)
