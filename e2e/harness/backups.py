@@ -53,13 +53,13 @@ class Tool:
 
 
 class Archive:
-    """Runs from entry to exit, and uploads every second."""
+    """Runs from entry to exit, and uploads once in each `interval`."""
 
-    def __init__(self, tool: Tool, args: Iterable[str] = ("archive",)) -> None:
-        self.tool, self.args, self.address = tool, args, f"127.0.0.1:{free_ports()}"
+    def __init__(self, tool: Tool, args: Iterable[str] = ("archive",), interval: str = "1s") -> None:
+        self.tool, self.args, self.interval, self.address = tool, args, interval, f"127.0.0.1:{free_ports()}"
 
     def __enter__(self) -> "Archive":
-        self.process = self.tool.start(*self.args, "--interval", "1s", "--http", self.address)
+        self.process = self.tool.start(*self.args, "--interval", self.interval, "--http", self.address)
         return self
 
     def __exit__(self, *_: Any) -> None:

@@ -11,10 +11,14 @@ from e2e.harness.cluster import Failure, die_with_parent, free_ports, metric, wa
 
 
 class Standby(EmptyServers):
-    """Replays the archive of the cluster `primary` from the tool's store. `more` are further flags of the replayer."""
+    """Replays the archive of the cluster `primary` from the tool's store. `more` are further flags of the replayer.
 
-    def __init__(self, test: Test, name: str, replicas: tuple[int, ...], tool: Tool, primary: str, more: Sequence[str] = ()) -> None:
-        super().__init__(test, name, replicas)
+    `env` is for the servers.
+    """
+
+    def __init__(self, test: Test, name: str, replicas: tuple[int, ...], tool: Tool, primary: str, more: Sequence[str] = (),
+                 env: Optional[dict[str, str]] = None) -> None:
+        super().__init__(test, name, replicas, env=env)
         self.tool, self.http, self.scratch, self.log = tool, f"127.0.0.1:{free_ports()}", self.dir / "replayer", self.dir / "replayer.log"
         self.args = ["standby", *self.flags, "--cluster", primary, "--scratch", str(self.scratch), *more]
         self.replayer: Optional[subprocess.Popen[bytes]] = None
