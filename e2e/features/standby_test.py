@@ -39,9 +39,11 @@ def disturb(west, east):
     east.start_replayer()
     east.catch_up()
     east.start("kv-1-0")
-    east.kill("kv-2-0")
-    east.start("kv-2-0")
+    for name in ("kv-2-0", "meta"):
+        east.kill(name)
+        east.start(name)
     east.catch_up()
+    expect("the role after meta's restart", east.status()["role"], "standby")
 
 
 def switch_over(test, west, east):
@@ -101,6 +103,7 @@ def drill_and_fail_over(test, stack, store, east, keys):
         back.kill_replayer()
         link.unlink()
         back.start_replayer()
+        wait_for("a status that names the store", lambda: str(link) in back.problem(), 60, step=0.2)
         back.promote("--accept-data-loss", "--yes")
         with back.client() as client:
             expect_keys("the failover", keys_of(client), {key: value for key, value in keys.items() if key != (0, b"chunked")})

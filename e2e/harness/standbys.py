@@ -56,6 +56,10 @@ class Standby(EmptyServers):
     def status(self) -> dict[str, Any]:
         return dict(json.loads(self.ctl("--json", "status")))
 
+    def problem(self) -> str:
+        """Returns the problem that the replayer last reported, or an empty string."""
+        return str((self.status()["standby"]["replayer"] or {}).get("problem", ""))
+
     def promote(self, *flags: str) -> None:
         self.ctl("promote", *flags)
         if self.replayer is None or self.replayer.wait(instrumented.seconds(120)) != 0:
