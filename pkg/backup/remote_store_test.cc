@@ -7,6 +7,7 @@
 
 #include "pkg/backup/fake_cluster_test.h"
 #include "pkg/backup/restore/verify.h"
+#include "pkg/backup/standby/archive_follower.h"
 #include "pkg/backup/take/prune.h"
 #include "pkg/base/apply_levels.h"
 #include "pkg/base/status.h"
@@ -340,6 +341,24 @@ TEST_F(RemoteStoreTest, FindListsOnlyWhatFollowsItsStart) {
   EXPECT_THAT(found[0].groups, ::testing::ElementsAre(1, 2));
   EXPECT_EQ(found[0].before_ms, before_ms);
   EXPECT_LT(wide_store_.listed, 100);
+}
+
+TEST_F(RemoteStoreTest, AStandbysListingsDoNotGrowWithTheArchive) {
+  Begin();
+  Pass(2);
+  ArchiveFollower follower(wide_, clock_);
+  const Point last = follower.Start(0, false).value().point;
+  MarkSpan old = repository_.ListMarks().value().front();
+  for (int day = 0; day < 500; ++day) {
+    old.first_ms = old.last_ms = old.first_ms - 86'400'000;
+    old.chain_ms = old.first_ms;
+    ASSERT_TRUE(repository_.Write(Repository::NameOf(old), backuppb::Marks()).ok());
+  }
+  AddOtherLog();
+  Pass(1);
+  wide_store_.listed = 0;
+  EXPECT_EQ(follower.After(last, false).value().point.mark.time_ms(), clock_.WallMillis());
+  EXPECT_LT(wide_store_.listed, 50);
 }
 
 TEST_F(RemoteStoreTest, FindSeesAGroupThatCameAfterItsStart) {

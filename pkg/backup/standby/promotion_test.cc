@@ -48,6 +48,18 @@ TEST_F(PlannedPromotionTest, RefusesTheFinalPointOfAnotherSuccessor) {
   EXPECT_EQ(standby_.Role()->point_ms(), 0);
 }
 
+TEST_F(PlannedPromotionTest, OnlyADrillTakesOverFromAnotherSuccessor) {
+  BeginStandby();
+  ArchiveFinalPoint("another");
+  CatchUp();
+  EXPECT_THAT(Problem(), HasSubstr("demoted for cluster another"));
+  ASSERT_TRUE(Request(catalog::Standby::FORCED).ok());
+  EXPECT_THAT(ProblemAfterWait(), HasSubstr("take over by a drill"));
+  EXPECT_EQ(standby_.Role()->point_ms(), 0);
+  ASSERT_TRUE(Request(catalog::Standby::DRILL).ok());
+  EXPECT_TRUE(PromotesTo(cluster_.Served()));
+}
+
 TEST_F(PlannedPromotionTest, NeverUsesADemotionThatItHasRenounced) {
   BeginStandby();
   ArchiveFinalPoint(standby_.id());
@@ -94,6 +106,33 @@ TEST_F(StandbyTest, AForcedPromotionNeedsNoStoreEvenAfterARestart) {
   StartReplayer();
   EXPECT_TRUE(ForcedGives(cluster_.Served()));
   EXPECT_THAT(log_.str(), HasSubstr("cannot fence the primary"));
+}
+
+TEST_F(StandbyTest, AForcedPromotionDoesNotAskAStoreThatAlreadyHangs) {
+  BeginStandby();
+  int calls = 0;
+  replica_.before = [&](std::string_view, std::string_view) {
+    ++calls;
+    clock_.Advance(Replayer::kForcedPatience);
+    return absl::DeadlineExceededError("no answer");
+  };
+  ASSERT_EQ(replayer_->Step(), Outcome::kWaits);
+  calls = 0;
+  EXPECT_TRUE(ForcedGives(cluster_.Served()));
+  EXPECT_EQ(calls, 0);
+}
+
+TEST_F(StandbyTest, ReportsTheFixedPointAfterARestart) {
+  BeginStandby();
+  const int64_t point_ms = Reached();
+  ASSERT_TRUE(Request(catalog::Standby::DRILL).ok());
+  catalog::RoleStep step;
+  step.mutable_fix_point()->set_promotion(catalog::Standby::DRILL);
+  step.mutable_fix_point()->set_time_ms(point_ms);
+  ASSERT_TRUE(standby_.ChangeRole(step).ok());
+  StartReplayer();
+  EXPECT_EQ(replayer_->Step(), Outcome::kWaits);
+  EXPECT_EQ(Reached(), point_ms);
 }
 
 TEST_F(StandbyTest, AForcedPromotionOutlastsAShortOutageOfTheStore) {

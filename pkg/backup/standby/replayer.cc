@@ -52,8 +52,14 @@ Replayer::Outcome Replayer::Step() {
   const absl::StatusOr<Outcome> outcome = TakeStep();
   const bool is_usual =
       absl::IsNotFound(outcome.status()) && parts_.clock.Monotonic() - advanced_at_ < kUsualWait;
-  NoteProblem(is_usual ? absl::OkStatus() : outcome.status());
-  return outcome.value_or(Outcome::kWaits);
+  const Outcome result = outcome.value_or(Outcome::kWaits);
+  const bool changed = NoteProblem(is_usual ? "" : outcome.status().message());
+  if (changed && !is_usual && !outcome.ok()) {
+    replay_.logger->warn("{}", std::string(outcome.status().message()));
+  } else if (changed && result != Outcome::kPromoted) {
+    replay_.logger->info("the standby follows the primary again");
+  }
+  return result;
 }
 
 metapb::StandbyProgress Replayer::progress() const {
@@ -64,6 +70,7 @@ metapb::StandbyProgress Replayer::progress() const {
 absl::StatusOr<Replayer::Outcome> Replayer::TakeStep() {
   KDB_ASSIGN_OR_RETURN(catalog::Standby role, parts_.cluster.Role());
   if (role.promoted()) return Outcome::kPromoted;
+  if (role.point_ms() != 0) NotePoint(role.point_ms());
   // An op of a killed run could arrive after this run's ops, and overwrite or delete their records.
   const auto ops_end = started_at_ + routing::RouterOptions().deadline + kLateOpMargin;
   const bool was_sending = found_unsent_changes_ || role.point_ms() != 0;
@@ -72,7 +79,10 @@ absl::StatusOr<Replayer::Outcome> Replayer::TakeStep() {
     KDB_RETURN_IF_ERROR(Sync());
     if (!TakesNewest(role)) requested_ms_ = 0;
     if (TakesNewest(role) && requested_ms_ == 0) requested_ms_ = parts_.clock.WallMillis();
-    const absl::Status advanced = Advance(TakesNewest(role) && role.allow_stale());
+    // One more try of a store that hangs would delay a failover by half a minute.
+    const absl::Status advanced = TakesNewest(role) && StoreStaysAway()
+                                      ? last_try_
+                                      : Advance(TakesNewest(role) && role.allow_stale());
     KDB_RETURN_IF_ERROR(Sync());
     KDB_ASSIGN_OR_RETURN(const bool promotes, MayPromote(role, advanced));
     if (!promotes) return advanced.ok() ? absl::StatusOr<Outcome>(Outcome::kAdvanced) : advanced;
@@ -86,19 +96,24 @@ absl::StatusOr<Replayer::Outcome> Replayer::TakeStep() {
 
 absl::Status Replayer::Sync() {
   KDB_RETURN_IF_ERROR(mirror_.Sync());
-  MutexLock lock(mu_);
-  progress_.set_time_ms(parts_.volume.state().mark().time_ms());
-  progress_.clear_activity();
+  NotePoint(parts_.volume.state().mark().time_ms());
+  NoteActivity("");
   return absl::OkStatus();
 }
 
 absl::Status Replayer::Advance(bool allow_stale) {
-  if (!damage_.ok() && parts_.clock.Monotonic() < decided_at_ + kPauseAfterDamage) return damage_;
-  absl::Status adopted = AdoptNextPoint(allow_stale);
-  damage_ = absl::IsDataLoss(adopted) ? adopted : absl::OkStatus();
-  if (!MayPass(adopted)) decided_at_ = parts_.clock.Monotonic();
-  if (adopted.ok()) advanced_at_ = decided_at_;
-  return adopted;
+  if (absl::IsDataLoss(last_try_) && parts_.clock.Monotonic() < decided_at_ + kPauseAfterDamage) {
+    return last_try_;
+  }
+  last_try_ = AdoptNextPoint(allow_stale);
+  tried_at_ = parts_.clock.Monotonic();
+  if (!MayPass(last_try_)) decided_at_ = tried_at_;
+  if (last_try_.ok()) advanced_at_ = tried_at_;
+  return last_try_;
+}
+
+bool Replayer::StoreStaysAway() const {
+  return MayPass(last_try_) && tried_at_ >= decided_at_ + kForcedPatience;
 }
 
 absl::Status Replayer::AdoptNextPoint(bool allow_stale) {
@@ -119,23 +134,30 @@ absl::Status Replayer::AdoptNextPoint(bool allow_stale) {
 // A primary that still runs always has a newer point, so the time of the request is the limit.
 absl::StatusOr<bool> Replayer::MayPromote(const catalog::Standby& role,
                                           const absl::Status& advanced) {
-  if (role.promotion() == catalog::Standby::NONE || !parts_.volume.state().has_mark()) return false;
+  if (!parts_.volume.state().has_mark()) return false;
   const backuppb::Mark& mark = parts_.volume.state().mark();
+  const std::string& id = parts_.cluster.id();
+  const catalog::Demotion& demotion = mark.demotion();
+  const bool has_rival = !demotion.successor().empty() && demotion.successor() != id;
+  if (has_rival && role.promotion() != catalog::Standby::DRILL) {
+    return absl::FailedPreconditionError(fmt::format(
+        "the primary is demoted for cluster {}, not for this standby, {}. Only if that cluster is "
+        "gone for good, take over by a drill",
+        demotion.successor(), id));
+  }
+  if (role.promotion() == catalog::Standby::NONE) return false;
   if (TakesNewest(role)) {
     if (advanced.ok() && mark.time_ms() < requested_ms_) return false;
-    if (MayPass(advanced) && parts_.clock.Monotonic() < decided_at_ + kForcedPatience) return false;
+    if (MayPass(advanced) && !StoreStaysAway()) return false;
     if (role.allow_stale() || !IsStale(mark)) return true;
     return absl::FailedPreconditionError(
         "the standby has taken a point at which a group did not answer: promote with "
         "--allow-stale");
   }
-  const std::string& id = parts_.cluster.id();
-  const catalog::Demotion& demotion = mark.demotion();
   if (demotion.index() > role.renounced()) {
     if (demotion.successor() == id) return true;
-    return absl::FailedPreconditionError(fmt::format(
-        "the primary is demoted for {}, not for this standby, {}",
-        demotion.successor().empty() ? "a restore" : "cluster " + demotion.successor(), id));
+    return absl::FailedPreconditionError(
+        "the primary is demoted for a restore, not for this standby, " + id);
   }
   NoteActivity(fmt::format(
       "waiting for the primary's final recovery point: run kdbctl demote --successor {} there",
@@ -174,15 +196,14 @@ absl::Status Replayer::Promote(const catalog::Standby& role) {
   return parts_.cluster.ChangeRole(step);
 }
 
-void Replayer::NoteProblem(const absl::Status& problem) {
-  const std::string text(problem.message());
-  bool is_new = false;
-  {
-    MutexLock lock(mu_);
-    is_new = std::exchange(*progress_.mutable_problem(), text) != text;
-  }
-  if (is_new && problem.ok()) replay_.logger->info("the standby follows the primary again");
-  if (is_new && !problem.ok()) replay_.logger->warn("{}", text);
+bool Replayer::NoteProblem(absl::string_view problem) {
+  MutexLock lock(mu_);
+  return std::exchange(*progress_.mutable_problem(), std::string(problem)) != problem;
+}
+
+void Replayer::NotePoint(int64_t time_ms) {
+  MutexLock lock(mu_);
+  progress_.set_time_ms(time_ms);
 }
 
 void Replayer::NoteActivity(std::string activity) {

@@ -47,11 +47,15 @@ class Replayer {
   absl::StatusOr<Outcome> TakeStep();
   absl::Status Sync();
   absl::Status Advance(bool allow_stale);
+  // Whether the tries of kForcedPatience have all met errors that may pass.
+  bool StoreStaysAway() const;
   absl::Status AdoptNextPoint(bool allow_stale);
   absl::StatusOr<bool> MayPromote(const catalog::Standby& role, const absl::Status& advanced);
   absl::Status FixPoint(const catalog::Standby& role);
   absl::Status Promote(const catalog::Standby& role);
-  void NoteProblem(const absl::Status& problem);
+  // Returns whether the problem has changed.
+  bool NoteProblem(absl::string_view problem);
+  void NotePoint(int64_t time_ms);
   void NoteActivity(std::string activity);
 
   const Parts parts_;
@@ -62,7 +66,8 @@ class Replayer {
   const bool found_unsent_changes_ = mirror_.HasUnsentChanges();
   Clock::Duration advanced_at_ = started_at_;
   Clock::Duration decided_at_ = started_at_;  // of the last try without an error that may pass
-  absl::Status damage_;                       // of that try
+  Clock::Duration tried_at_ = started_at_;
+  absl::Status last_try_;     // of adopting the next point
   int64_t requested_ms_ = 0;  // when this run first saw the request for promotion; 0: there is none
 
   mutable Mutex mu_;
