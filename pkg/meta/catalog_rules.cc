@@ -78,7 +78,7 @@ class Rules {
       case metalog::Command::kStartBalanceMove:
         return Changed(ApplyStartBalanceMove(command.start_balance_move(), index_, state_));
       case metalog::Command::kChangeUsers:
-        KDB_RETURN_IF_ERROR(CheckNotDemoted(state_->catalog(), "users cannot change"));
+        KDB_RETURN_IF_ERROR(CheckMayChangeUsers(state_->catalog()));
         return Changed(ApplyChangeUsers(command.change_users(), index_, state_->mutable_catalog()));
       case metalog::Command::kRecover:
         return Changed(ApplyRecover(command.recover(), state_));

@@ -157,6 +157,12 @@ absl::StatusOr<bool> ApplyStandbyStep(const RoleStep& step, catalog::Catalog& ca
   return FinishPromotion(standby);
 }
 
+// The replayer restores users and assigns slots once the promotion has fixed its point.
+absl::Status CheckServesOrPromotes(const catalog::Catalog& catalog, std::string_view refused) {
+  KDB_RETURN_IF_ERROR(CheckNotDemoted(catalog, refused));
+  return catalog.standby().point_ms() != 0 ? absl::OkStatus() : CheckNotStandby(catalog, refused);
+}
+
 }  // namespace
 
 absl::StatusOr<bool> ApplyRoleStep(const RoleStep& step, uint64_t index, metalog::State* state) {
@@ -203,9 +209,11 @@ absl::Status CheckMayMoveSlots(const catalog::Catalog& catalog) {
 }
 
 absl::Status CheckMayAssignSlots(const catalog::Catalog& catalog) {
-  KDB_RETURN_IF_ERROR(CheckNotDemoted(catalog, "slots cannot be assigned"));
-  if (catalog.standby().point_ms() != 0) return absl::OkStatus();
-  return CheckNotStandby(catalog, "slots cannot be assigned");
+  return CheckServesOrPromotes(catalog, "slots cannot be assigned");
+}
+
+absl::Status CheckMayChangeUsers(const catalog::Catalog& catalog) {
+  return CheckServesOrPromotes(catalog, "users cannot change");
 }
 
 absl::Status CheckMayAddGroup(const catalog::Catalog& catalog) {

@@ -24,6 +24,7 @@ absl::Status CheckNotDemoted(const catalog::Catalog& catalog, std::string_view r
 absl::Status CheckNotStandby(const catalog::Catalog& catalog, std::string_view refused);
 absl::Status CheckMayMoveSlots(const catalog::Catalog& catalog);
 absl::Status CheckMayAssignSlots(const catalog::Catalog& catalog);
+absl::Status CheckMayChangeUsers(const catalog::Catalog& catalog);
 absl::Status CheckMayAddGroup(const catalog::Catalog& catalog);
 
 }  // namespace kdb::meta

@@ -98,12 +98,13 @@ TEST_F(RoleRulesTest, OnlyAFenceDemotesDuringARescue) {
 
 TEST_F(RoleRulesTest, AStandbyTakesOnlyWhatItsReplayerNeeds) {
   ASSERT_EQ(Do("role follow { primary: 'c0' }"), "");
-  EXPECT_EQ(Join(1) + Join(2) + Proto(kAddUser) + Proto("set_balance { on: true pin: 1 }"), "");
+  EXPECT_EQ(Join(1) + Join(2) + Proto("set_balance { on: true pin: 1 }"), "");
+  EXPECT_THAT(Proto(kAddUser), HasSubstr("is a standby"));
   EXPECT_THAT(Assign(), HasSubstr("is a standby"));
   EXPECT_THAT(Do("assign gid=1 slots=0"), HasSubstr("is a standby"));
   ASSERT_EQ(Do("role promote { promotion: DRILL }"), "");
   ASSERT_EQ(Do("role fix_point { promotion: DRILL time_ms: 5 }"), "");
-  EXPECT_EQ(Assign(), "");
+  EXPECT_EQ(Proto(kAddUser) + Assign(), "");
   EXPECT_EQ(Do("plan steps=1>1:0-3"), "");  // the replayer repeats its call
   for (const char* line : {"plan steps=1>2:0", "groups gids=1,2", "leave gid=2"}) {
     EXPECT_THAT(Do(line), HasSubstr("is a standby")) << line;
