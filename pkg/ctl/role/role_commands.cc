@@ -80,6 +80,16 @@ std::string PromotionWait(const metapb::ListMovesReply& listing) {
   return text;
 }
 
+std::string StepsAfterPromotion(const Standby& standby) {
+  if (standby.promotion() == Standby::DRILL) {
+    return "start a proxy, check the data, and delete this cluster";
+  }
+  std::string steps = "start its proxies and its archiver, and point the clients at it";
+  if (standby.promotion() != Standby::FORCED) return steps;
+  return fmt::format("{}. Keep clients away from cluster {}: the fence may not have reached it",
+                     steps, standby.primary());
+}
+
 }  // namespace
 
 RoleCommands::RoleCommands(const ClusterOptions& options, RoleArgs args, Terminal& terminal)
@@ -197,9 +207,7 @@ absl::Status RoleCommands::Promote() {
   Print(after, fmt::format("cluster {} is promoted ({}); it has the state of {}\nnext: {}\n",
                            after.cluster_id(), PromotionName(after.standby().promotion()),
                            rescue::FormatTime(after.standby().point_ms()),
-                           args_.drill ? "start a proxy, check the data, and delete this cluster"
-                                       : "start its proxies and its archiver, and point the "
-                                         "clients at it"));
+                           StepsAfterPromotion(after.standby())));
   return absl::OkStatus();
 }
 
