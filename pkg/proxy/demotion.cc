@@ -1,9 +1,17 @@
 #include "pkg/proxy/demotion.h"
 
 #include "pkg/proxy/session/transaction.h"
+#include "pkg/redis/demoted.h"
 #include "pkg/redis/ping.h"
 
 namespace kdb::proxy {
+
+std::string_view RefusalOf(const catalog::Catalog& catalog) {
+  if (catalog.has_demotion()) return redis::kDemotedReply;
+  if (!catalog.has_standby() || catalog.standby().point_ms() != 0) return {};
+  return "-READONLY this cluster is a standby, and serves neither reads nor writes until its "
+         "promotion\r\n";
+}
 
 // MULTI is accepted. Otherwise its commands would run one by one if an undo came in between.
 bool IsRefusedWhileDemoted(const redis::Command& command) {

@@ -1,4 +1,6 @@
 // A proxy whose catalog has a demotion. Its shard group would still answer.
+#include "pkg/proxy/demotion.h"
+
 #include <gmock/gmock.h>
 
 #include "pkg/proxy/proxy_fixture_test.h"
@@ -25,6 +27,17 @@ class DemotionTest : public ProxyServerTest {
 
   const std::string refusal_{redis::kDemotedReply};
 };
+
+TEST(RefusalOf, AStandbyRefusesUntilItsPromotionHasAPoint) {
+  catalog::Catalog catalog;
+  EXPECT_EQ(RefusalOf(catalog), "");
+  catalog.mutable_standby()->set_promotion(catalog::Standby::PLANNED);
+  EXPECT_TRUE(RefusalOf(catalog).starts_with("-READONLY this cluster is a standby"));
+  catalog.mutable_standby()->set_point_ms(5);
+  EXPECT_EQ(RefusalOf(catalog), "");
+  catalog.mutable_demotion();
+  EXPECT_EQ(RefusalOf(catalog), redis::kDemotedReply);
+}
 
 TEST_F(DemotionTest, DataCommandsPubsubAndPingAreRefusedUntilAnUndo) {
   Start();

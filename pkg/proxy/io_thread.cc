@@ -293,10 +293,10 @@ void IoThread::EndTrackingClients() {
   }
 }
 
-void IoThread::SetDemoted(bool demoted) {
-  if (std::exchange(demoted_, demoted) == demoted) return;
-  if (waiters_ != nullptr) waiters_->SetDemoted(demoted);
-  if (!demoted) return;
+void IoThread::SetRefusal(std::string_view refusal) {
+  if (std::exchange(refusal_, refusal) == refusal) return;
+  if (waiters_ != nullptr) waiters_->SetDemoted(!refusal.empty());
+  if (refusal.empty()) return;
   for (const auto& [id, connection] : connections_) {
     Session& session = connection->session();
     if (AwaitsPushes(session.info()) || session.subscribing()) {
@@ -334,7 +334,7 @@ void IoThread::SetCatalog(std::shared_ptr<const shard::SlotTable> table) {
     links_.SetCatalog(table->catalog());
     subscribers_.SetCatalog(table);
     router_->SetCatalog(table);
-    if (table->version() >= catalog_version_.load()) SetDemoted(table->catalog().has_demotion());
+    if (table->version() >= catalog_version_.load()) SetRefusal(RefusalOf(table->catalog()));
     catalog_version_.store(std::max(catalog_version_.load(), table->version()));
     if (keepers_) keepers_->SetCatalog(*table);
     if (!draining_) links_.Hold();

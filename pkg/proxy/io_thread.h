@@ -137,8 +137,8 @@ class IoThread {
 
   // As in ShardWatch.
   bool cut_off() const { return shared_.shards.cut_off(); }
-  // Whether this thread's catalog has a demotion.
-  bool demoted() const { return demoted_; }
+  // As RefusalOf, for this thread's catalog.
+  std::string_view refusal() const { return refusal_; }
   ClientGate& gate() { return gate_; }
   routing::Router& router() { return *router_; }
   SubscriberIndex& subscribers() { return subscribers_; }
@@ -182,7 +182,7 @@ class IoThread {
   Connection& Add(net::Socket socket, ClientInfo info);
   void Drop(Connection& connection);
   void EndTrackingClients();
-  void SetDemoted(bool demoted);
+  void SetRefusal(std::string_view refusal);
   void NoteLoad();
   void DrainSilent(std::chrono::milliseconds silence);
   void TurnDirty();
@@ -227,7 +227,7 @@ class IoThread {
   bool turn_posted_ = false;
   int holds_ = 0;
   bool keeps_clients_ = false;
-  bool demoted_ = false;
+  std::string_view refusal_;
   bool draining_ = false;
   int64_t published_output_ = 0;
   Clock::Duration load_noted_at_{};

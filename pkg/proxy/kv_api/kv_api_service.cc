@@ -12,7 +12,6 @@
 #include "pkg/base/status.h"
 #include "pkg/proxy/kv_api/kv_api_room.h"
 #include "pkg/proxy/kv_api/kv_scan.h"
-#include "pkg/redis/demoted.h"
 #include "pkg/redis/table/internal_commands.h"
 #include "pkg/resp/reply_reader.h"
 #include "pkg/routing/router_errors.h"
@@ -344,7 +343,7 @@ std::unique_ptr<http2::PendingCall> KvApiService::Begin(http2::Call& call,
                                                         std::string_view request) {
   auto start = [&]() -> PendingOrError {
     KDB_RETURN_IF_ERROR(caller_.Authenticate(call.metadata()));
-    if (thread_.demoted()) return StatusOfError(redis::kDemotedReply);
+    if (!thread_.refusal().empty()) return StatusOfError(thread_.refusal());
     return FindMethod(call.path())->start({thread_, max_value_bytes_, caller_, call, request});
   };
   PendingOrError pending = start();

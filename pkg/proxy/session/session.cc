@@ -11,7 +11,6 @@
 #include "pkg/proxy/session/read_form.h"
 #include "pkg/proxy/session/session_call.h"
 #include "pkg/redis/ascii.h"
-#include "pkg/redis/demoted.h"
 #include "pkg/redis/exec_conditions.h"
 #include "pkg/redis/ping.h"
 #include "pkg/redis/runs_script.h"
@@ -110,7 +109,9 @@ void Session::Start(const resp::Args& args) {
     const std::string error = Refusal(redis::RowWithConditions(*command, args), args);
     if (!error.empty()) return Reject(command, error);
   }
-  if (thread_.demoted() && IsRefusedWhileDemoted(*command)) return RefuseDemoted(*command);
+  if (!thread_.refusal().empty() && IsRefusedWhileDemoted(*command)) {
+    return RefuseDemoted(*command);
+  }
   if (transaction_.open() && Transaction::Queues(*command)) {
     queued_counts_ |= UsesCounts(*command);
     return Queue(*command, args);
@@ -231,10 +232,12 @@ void Session::Refuse(const redis::Command* command, std::string_view error) {
 
 // EXEC gets this error instead of EXECABORT, because clients reconnect on its code.
 void Session::RefuseDemoted(const redis::Command& command) {
-  if (!Transaction::IsExec(command)) return Reject(&command, redis::kDemotedText);
+  const std::string_view reply = thread_.refusal();
+  const std::string_view text = reply.substr(1, reply.size() - 3);
+  if (!Transaction::IsExec(command)) return Reject(&command, text);
   transaction_ = {};
   queued_counts_ = false;
-  Refuse(&command, redis::kDemotedText);
+  Refuse(&command, text);
 }
 
 uint64_t Session::OpenReply(const redis::Command* command) {
@@ -271,7 +274,7 @@ std::optional<std::string> Session::Dispatch(const redis::Command& command, ArgS
                                              uint64_t number) {
   if ((command.flags & redis::kPubSub) != 0) {
     // Its transaction may have begun to run before the demotion.
-    if (thread_.demoted()) return std::string(redis::kDemotedReply);
+    if (!thread_.refusal().empty()) return std::string(thread_.refusal());
     StartPubsub(command, args, number);
     return std::nullopt;
   }
