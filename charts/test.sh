@@ -89,6 +89,19 @@ quoted() {
   fi
 }
 
+# standing_by: only a standby gets the field, and a promotion without the store reaches the API server, which refuses it.
+standing_by() {
+  local plain promoted
+  plain=$("$helm" template my eraftkdb "$kubernetes")
+  promoted=$("$helm" template my eraftkdb "$kubernetes" --set standby.promote.mode=Forced,standby.promote.clusterID=a)
+  if [[ $plain != *standby:* && $plain != *demote:* && $promoted == *"mode: Forced"* ]]; then
+    echo "ok      eraftkdb, the fields of a standby"
+  else
+    echo "FAILED  eraftkdb, the fields of a standby"
+    failed=1
+  fi
+}
+
 # mistyped VALUE: the chart refuses the value, and names the unknown field.
 mistyped() {
   local answer field=${1%=*}
@@ -126,6 +139,7 @@ check "operator, no roles" eraftkdb-operator --set crd.create=false,rbac.create=
 check "operator, all values" eraftkdb-operator --values testdata/operator-all.yaml
 check "cluster, own values" eraftkdb
 check "cluster, all values" eraftkdb --values testdata/cluster-all.yaml
+check "cluster, a standby" eraftkdb --values testdata/cluster-standby.yaml
 check "cluster, production values" eraftkdb --values ../manifests/examples/production.yaml
 check "cluster, a setting that is true" eraftkdb --set config.proxy.strict-order=true
 with_digest eraftkdb
@@ -138,5 +152,6 @@ named
 quoted eraftkdb --set certManager.clusterIssuer.name=a
 quoted eraftkdb-operator --set-string 'namespaces={5678}'
 unset_switches
+standing_by
 mistyped shards.resources.memory=1Gi
 exit "$failed"

@@ -189,6 +189,23 @@ restore:
   resources: {}
   podTemplate: {labels: {}, annotations: {}, spec: {}}
 
+# Makes a new cluster a standby, which replays another cluster's archive. Only `helm install` can turn it on.
+standby:
+  # The primary's backup.store, or a replica of that bucket.
+  store: {}
+  # The primary's ID. May be empty if the store has backups of only one cluster.
+  clusterID: ""
+  # fenceStore: {url: s3://backups-west/shop}  # the primary's own bucket, if `store` is a one-way replica
+  # promote: {mode: Planned, clusterID: ID}    # add it later, with this standby's own ID; or Forced, or Drill
+  # anyArchitecture: true                      # replay on a different CPU architecture
+  # The replayer's volume, for twice the data. An empty size: shards.storage.size times shards.count.
+  scratch: {size: "", storageClassName: ""}
+  resources: {}
+  podTemplate: {labels: {}, annotations: {}, spec: {}}
+
+# Stops serving clients, so that a standby can take over. Removing the value does not reopen the cluster.
+# demote: {clusterID: OWN_ID, successor: STANDBY_ID}
+
 # Live migration from a running Redis or Valkey into the empty cluster, or into empty databases. status.import has the phase and the lag.
 import:
   # Such as redis://redis:6379, or rediss:// for TLS. Empty: off.

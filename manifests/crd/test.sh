@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # test.sh [KUBECTL OPTION...]: asks the API server which KDBClusters it takes. It must take all of testdata/accepted, and refuse
-# all of testdata/refused with the message in the file's first line. A file update-* changes accepted/full.yaml.
+# all of testdata/refused with the message in the file's first line. A file update-* changes accepted/full.yaml
+# or accepted/standby.yaml.
 #
-# The CRD must be installed. Everything is a dry run, but for the KDBCluster `full`: it is created with `paused: true`, and
+# The CRD must be installed. Everything is a dry run, but for those two KDBClusters: they are created with `paused: true`, and
 # deleted at the end.
 set -euo pipefail
 cd "$(dirname "$0")/testdata"
@@ -37,8 +38,14 @@ refused() {
   fi
 }
 
-trap '"${kubectl[@]}" delete --ignore-not-found -f accepted/full.yaml >/dev/null' EXIT
-"${kubectl[@]}" apply -f accepted/full.yaml >/dev/null
+trap '"${kubectl[@]}" delete --ignore-not-found -f accepted/full.yaml -f accepted/standby.yaml >/dev/null' EXIT
+"${kubectl[@]}" apply -f accepted/full.yaml -f accepted/standby.yaml >/dev/null
 for file in accepted/*.yaml; do taken "$file"; done
 for file in refused/*.yaml; do refused "$file"; done
+
+# A rollback may remove the standby and bring it back, once the operator has recorded it.
+"${kubectl[@]}" patch kdb standby --subresource=status --type=merge -p '{"status": {"standby": {"promoted": false}}}' >/dev/null
+answer=$("${kubectl[@]}" patch kdb standby --type=merge -p '{"spec": {"standby": null}}' 2>&1) && answer=
+report "a standby is removed" "$answer"
+taken accepted/update-standby-promoted.yaml
 exit "$failed"

@@ -70,7 +70,7 @@ struct Restore {
   kube::Json Request() const;
 };
 
-// Takes spec.backup or spec.restore.
+// Takes spec.backup, spec.restore or spec.standby.
 BackupPods ParseBackupPods(const kube::Json& spec);
 // These take the field of the spec, and return nothing if it names no store or KDBBackup.
 absl::StatusOr<std::optional<Backup>> ParseBackup(const kube::Json& spec);

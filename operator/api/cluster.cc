@@ -161,6 +161,12 @@ bool Cluster::HasOtherArchitecture(uint64_t gid) const {
          architectures.at(gid) != architecture;
 }
 
+bool Cluster::IsStoreClaim(const std::string& claim) const {
+  return (backup && claim == backup->pods.store.claim) ||
+         (restore && claim == restore->pods.store.claim) ||
+         (standby && claim == standby->pods.store.claim);
+}
+
 absl::StatusOr<Cluster> ParseCluster(const Json& object) {
   Cluster cluster;
   ParseMetadata(object, &cluster);
@@ -198,6 +204,9 @@ absl::StatusOr<Cluster> ParseCluster(const Json& object) {
   KDB_RETURN_IF_ERROR(ParseTls(object, &cluster.tls));
   KDB_ASSIGN_OR_RETURN(cluster.backup, ParseBackup(PartAt(spec, "/backup")));
   cluster.restore = ParseRestore(PartAt(spec, "/restore"));
+  cluster.standby = ParseStandby(PartAt(spec, "/standby"));
+  cluster.stands_by = cluster.standby && !At<bool>(object, "/status/standby/promoted", false);
+  cluster.demotion = ParseDemotion(PartAt(spec, "/demote"));
   cluster.live_import = ParseImport(PartAt(spec, "/import"));
   cluster.rescue = ParseRescue(spec);
   KDB_RETURN_IF_ERROR(ParseDelay(spec, &cluster));

@@ -12,6 +12,7 @@
 #include "operator/api/backup.h"
 #include "operator/api/import.h"
 #include "operator/api/rescue.h"
+#include "operator/api/role.h"
 #include "operator/api/sharing.h"
 #include "operator/api/tls.h"
 #include "operator/kube/api.h"
@@ -105,6 +106,8 @@ struct Cluster {
   Tls tls;
   std::optional<Backup> backup;
   std::optional<Restore> restore;
+  std::optional<Standby> standby;
+  std::optional<Demotion> demotion;
   std::optional<Import> live_import;
   Rescue rescue;
   std::optional<std::chrono::milliseconds> replacement_delay;  // nothing: never replace
@@ -123,11 +126,15 @@ struct Cluster {
 
   Platform platform;  // the caller of ParseCluster sets it
   PodTls pod_tls;     // of the pod templates; a task sets it
+  // It is a standby and not promoted, or is about to become one. A task corrects it by the catalog.
+  bool stands_by = false;
 
   const Servers& ServersOf(uint64_t gid) const;
   // A shard group cannot change its architecture, so a new group must replace such a group.
   bool HasOtherArchitecture(uint64_t gid) const;
-  int ProxiesWanted() const { return hibernate ? 0 : proxy.replicas; }
+  int ProxiesWanted() const { return hibernate || stands_by ? 0 : proxy.replicas; }
+  // The spec names this PVC as a store, so it has backups.
+  bool IsStoreClaim(const std::string& claim) const;
   std::string PasswordSecret() const { return auth_secret.empty() ? name + "-auth" : auth_secret; }
 };
 

@@ -73,6 +73,7 @@ Condition BackupHealthy(const tasks::Scope& scope, const tasks::Outcome& outcome
   if (outcome.kind == tasks::Outcome::Kind::kFail)
     return {"False", outcome.reason, outcome.message};
   if (scope.cluster.hibernate) return {"Unknown", "Hibernated", "no backups are taken or verified"};
+  if (scope.stands_by) return {"Unknown", "Standby", "backups start after the promotion"};
   if (record.location.empty()) return {"False", "Creating", "the cluster is being created"};
   if (!record.blocked_job.empty()) return {"False", "JobBlocked", record.blocked_job};
   if (record.verify_failure.time_s != 0) {

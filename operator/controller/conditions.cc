@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <chrono>
 #include <set>
+#include <utility>
 
 #include "operator/resources/names.h"
 #include "operator/tasks/leaders.h"
@@ -98,7 +99,7 @@ Outcome AwaitPods(const Scope& scope) {
                        tasks::OnPod(server->pod));
   }
   const int ready = ReadyProxies(scope);
-  if (ProxiesSuffice(scope, ready)) return tasks::Done();
+  if (scope.stands_by || ProxiesSuffice(scope, ready)) return tasks::Done();
   return tasks::Wait(
       "ProxiesUnavailable",
       fmt::format("{} of {} proxies are ready", ready, scope.cluster.proxy.replicas),
@@ -143,6 +144,12 @@ Condition Failed(const Scope& scope, const Outcome& outcome) {
   if (cause && outcome.message.find(cause->message) == std::string::npos) {
     failed.message += ". Also, " + cause->message;
   }
+  if (scope.stands_by && (outcome.reason == "NoMajority" || outcome.reason == "MetaLost")) {
+    failed.message =
+        "this standby has only a copy, so if its members are lost, delete this KDBCluster and its "
+        "PVCs, and create it again. " +
+        failed.message;
+  }
   return failed;
 }
 
@@ -183,6 +190,23 @@ std::string NoteOnLeaderZone(const Scope& scope) {
                        shard::GroupName(gid), scope.cluster.leader_zone);
   }
   return "";
+}
+
+// A standby and a demoted cluster are as they should be, although they serve nobody.
+Condition Healthy(const Scope& scope) {
+  const std::string notes =
+      NoteOnOtherClasses(scope) + NoteOnKeptSizes(scope) + NoteOnLeaderZone(scope);
+  if (scope.stands_by) {
+    const bool scales = std::cmp_not_equal(scope.roster.core.size(), scope.cluster.shard_groups);
+    return {"True", "Standby",
+            "all members of the standby and its replayer are healthy" + notes +
+                (scales ? "; spec.shards.count applies after the promotion" : "")};
+  }
+  if (scope.demoted) {
+    return {"True", "Demoted",
+            "the cluster is demoted; its members and proxies are healthy" + notes};
+  }
+  return {"True", "Healthy", "all members and proxies are healthy" + notes};
 }
 
 bool HasLeader(const Scope& scope, uint64_t gid) {
@@ -236,10 +260,7 @@ Condition Ready(const Scope& scope, const Outcome& outcome) {
             "the cluster is hibernated: no pods run, and the volumes are kept"};
   }
   const Outcome wait = outcome.done() ? AwaitPods(scope) : outcome;
-  if (wait.done())
-    return {"True", "Healthy",
-            "all members and proxies are healthy" + NoteOnOtherClasses(scope) +
-                NoteOnKeptSizes(scope) + NoteOnLeaderZone(scope)};
+  if (wait.done()) return Healthy(scope);
   // The cause comes before what follows from it.
   if (const auto cause = asleep || wait.awaited.IsExplained() ? std::nullopt : FindCause(scope)) {
     return {"False", cause->reason, cause->message, tasks::Awaited{.limit = cause->limit}};
@@ -255,6 +276,8 @@ Condition Available(const Scope& scope, const Outcome& outcome) {
     return {"False", "Hibernated", "spec.hibernate is true"};
   }
   if (scope.cluster_id.empty()) return {"False", "Creating", "the cluster is being created"};
+  if (scope.stands_by) return {"False", "Standby", "a standby serves nothing until its promotion"};
+  if (scope.demoted) return {"False", "Demoted", "clients get -READONLY"};
   if (!scope.catalog) return AvailableWithoutMeta(scope, outcome);
   size_t owned = 0;
   for (const catalog::SlotRange& range : scope.catalog->slots()) {
@@ -291,6 +314,8 @@ std::optional<Condition> UnlessDone(const tasks::Scope& scope, const tasks::Pass
   if (scope.cluster.paused) return Condition{"Unknown", "Paused", "spec.paused is true"};
   if (scope.cluster.hibernate) return Condition{"Unknown", "Hibernated", "spec.hibernate is true"};
   if (!pass.Ran(task)) {
+    if (scope.stands_by) return Condition{"Unknown", "Standby", "this waits for the promotion"};
+    if (scope.demoted) return Condition{"Unknown", "Demoted", "a demoted cluster does not change"};
     return Condition{"Unknown", "WaitingForPods", "the condition Ready says what is missing"};
   }
   const tasks::Outcome outcome = pass.Of(task);

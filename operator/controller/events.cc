@@ -8,7 +8,8 @@
 
 #include "operator/controller/backup_health.h"
 #include "operator/controller/conditions.h"
-#include "operator/controller/rescue_status.h"
+#include "operator/controller/rescue/rescue_status.h"
+#include "operator/controller/role/role_status.h"
 #include "operator/controller/security.h"
 #include "operator/tasks/database0_pins.h"
 #include "operator/tasks/jobs.h"
@@ -32,8 +33,10 @@ std::optional<Event> ReadyEvent(const tasks::Scope& scope, const tasks::Outcome&
   const kube::Json& ready = ConditionIn(status, "Ready");
   const std::string reason = TextAt(ready, "/reason");
   if (reason == TextAt(ConditionIn(cluster.status, "Ready"), "/reason")) return std::nullopt;
+  const bool was_standby = TextAt(ConditionIn(cluster.status, "Available"), "/reason") == "Standby";
   const bool passing = (outcome.kind == tasks::Outcome::Kind::kWait && reason == outcome.reason) ||
-                       IsUsualAtFirst(scope, reason);
+                       IsUsualAtFirst(scope, reason) ||
+                       (was_standby && reason == "ProxiesUnavailable");
   return Event{TextAt(ready, "/status") != "True" && !passing, reason, TextAt(ready, "/message")};
 }
 
@@ -58,7 +61,7 @@ std::optional<Event> ScalingEvent(const api::Cluster& cluster, const tasks::Outc
     return Event{outcome.kind == tasks::Outcome::Kind::kFail, reason,
                  fmt::format("{}: {}{}", count, outcome.message, first_split ? kOrderHint : "")};
   }
-  if (cluster.scaling == tasks::kMovingSlots) return std::nullopt;
+  if (cluster.scaling == tasks::kMovingSlots || status.contains("demotion")) return std::nullopt;
   return Event{false, "Scaled", count + ", and the cluster has that many groups"};
 }
 
@@ -225,6 +228,7 @@ std::vector<Event> EventsOf(const tasks::Scope& scope, const tasks::Pass& pass,
     if (event) events.push_back(*event);
   }
   AddSharingEvents(cluster, status, &events);
+  AddRoleEvents(cluster, status, &events);
   return events;
 }
 

@@ -114,6 +114,7 @@ std::optional<milliseconds> Reconciler::Run(const Key& key) {
               .pod_tls = wanted->pod_tls,
               .image = wanted->image,
               .sizes = *wanted,
+              .stands_by = wanted->stands_by,
               .api = env_.api,
               .store = env_.store,
               .database = *cluster->database,

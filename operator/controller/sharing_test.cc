@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <string>
 
-#include "operator/controller/rescue_fixture_test.h"
+#include "operator/controller/rescue/rescue_fixture_test.h"
 #include "operator/tasks/scaling_checks.h"
 
 namespace kdb::controller {

@@ -69,10 +69,12 @@ void StallWatch::FollowService(const Scope& scope, const Condition& available) {
   if (inherits_) {
     const std::string before =
         kube::TextAt(ConditionIn(scope.cluster.status, "Available"), "/reason");
-    has_served_ = !before.empty() && before != "Creating" && before != "Hibernated";
+    has_served_ =
+        !before.empty() && before != "Creating" && before != "Hibernated" && before != "Standby";
   }
   const std::string_view status = available.status;
-  has_served_ = scope.cluster.ProxiesWanted() > 0 && (has_served_ || status == "True");
+  const bool should_serve = scope.cluster.ProxiesWanted() > 0 && !scope.demoted;
+  has_served_ = should_serve && (has_served_ || status == "True");
   if (!has_served_ || status != "False" || scope.cluster.paused) {
     outage_since_.reset();
   } else if (!outage_since_) {

@@ -7,11 +7,13 @@
 #include <vector>
 
 #include "operator/controller/backup_health.h"
-#include "operator/controller/rescue_status.h"
+#include "operator/controller/rescue/rescue_status.h"
+#include "operator/controller/role/role_status.h"
 #include "operator/controller/security.h"
 #include "operator/controller/sharing_status.h"
 #include "operator/controller/upgrade_status.h"
 #include "operator/resources/names.h"
+#include "operator/tasks/role/role.h"
 #include "operator/tasks/storage/sizes.h"
 #include "pkg/shard/group_state.h"
 #include "pkg/shard/slot.h"
@@ -90,6 +92,7 @@ Outcome Scaling(const Scope& scope, const tasks::Pass& pass) {
   }
   if (scope.cluster.hibernate)
     return tasks::Deferred(before, "scaling continues when the cluster wakes");
+  if (scope.demoted) return tasks::Done();  // the demotion has cancelled the slot migrations
   return tasks::Deferred(before,
                          scope.cluster.paused
                              ? "the operator is paused; slot migrations that have started continue"
@@ -183,6 +186,20 @@ void AddImport(const Scope& scope, const std::string& now, Json* status) {
       ConditionJson(scope, "SourcePaused", SourcePaused(scope.import_status), now));
 }
 
+void AddRole(const Scope& scope, const tasks::Pass& pass, const std::string& now, Json* status) {
+  for (const auto& [field, value] :
+       {std::pair("standby", StandbyStatus(scope)), std::pair("demotion", DemotionStatus(scope)),
+        std::pair("declaredDemotion", tasks::DeclaredDemotion(scope))}) {
+    if (!value.is_null()) (*status)[field] = value;
+  }
+  if (const auto standby = StandbyCondition(scope, pass)) {
+    (*status)["conditions"].push_back(ConditionJson(scope, "Standby", *standby, now));
+  }
+  if (const auto demoted = DemotedCondition(scope, pass)) {
+    (*status)["conditions"].push_back(ConditionJson(scope, "Demoted", *demoted, now));
+  }
+}
+
 // Only a server that answers counts, because the image may not run on another server's node.
 void AddArchitectures(const Scope& scope, Json* status) {
   auto known = scope.cluster.architectures;
@@ -240,6 +257,8 @@ Json StatusOf(const Scope& scope, const tasks::Pass& pass, const std::string& no
   if (scope.cluster.paused) ready.message += " (paused: the operator changes nothing)";
   const Condition available = Available(scope, outcome);
   const Condition stalled = stall.Check(scope, ready, available, scaling, pass.Of("rotation"));
+  const Condition progressing =
+      Progressing(scope, outcome.done() ? RoleChange(pass) : outcome, scaling, ready);
   const auto healthy =
       std::count_if(scope.servers.begin(), scope.servers.end(),
                     [&](const Server& server) { return IsHealthy(scope, server); });
@@ -253,7 +272,7 @@ Json StatusOf(const Scope& scope, const tasks::Pass& pass, const std::string& no
       {"conditions",
        {ConditionJson(scope, "Ready", ready, now),
         ConditionJson(scope, "Available", available, now),
-        ConditionJson(scope, "Progressing", Progressing(scope, outcome, scaling, ready), now),
+        ConditionJson(scope, "Progressing", progressing, now),
         ConditionJson(scope, "FaultTolerant", FaultTolerant(scope), now),
         ConditionJson(scope, "Secure", Secure(scope, pass), now),
         ConditionJson(scope, "Stalled", stalled, now)}},
@@ -275,6 +294,7 @@ Json StatusOf(const Scope& scope, const tasks::Pass& pass, const std::string& no
   }
   AddArchitectures(scope, &status);
   AddImport(scope, now, &status);
+  AddRole(scope, pass, now, &status);
   AddBackups(scope, pass, now, &status);
   AddSharing(scope, pass, now, &status);
   AddUpgrade(scope, &status);

@@ -23,6 +23,8 @@ using kube::Json;
 
 constexpr char kBackupMemoryLimit[] = "1Gi";
 constexpr char kScratchDir[] = "/scratch";
+// A StatefulSet names its claim after this volume, as ClaimName does.
+constexpr char kReplayerVolume[] = "data";
 // The kubelet evicts pods when less of the node's disk is free, and the Job ignores an eviction.
 constexpr char kKeepFreePercent[] = "15";
 // A request for all that a Job may need would fit on no node with a small disk.
@@ -64,22 +66,41 @@ void LimitScratch(const api::Cluster& cluster, Json* resources) {
       fmt::format("{}Mi", kScratchRequestMiB + volume_mib * cluster.shard_groups);
 }
 
+Json ScratchClaimSpec(const std::string& size, const std::string& class_name) {
+  Json claim{{"accessModes", Json::array({"ReadWriteOnce"})}};
+  claim["resources"]["requests"]["storage"] = size;
+  if (!class_name.empty()) claim["storageClassName"] = class_name;
+  return claim;
+}
+
+// The replayer has a copy of each group, and needs as much spare room as the members do.
+std::string ReplayerVolumeSize(const api::Cluster& cluster, const api::BackupPods& pods) {
+  if (!pods.scratch_size.empty()) return pods.scratch_size;
+  const uint64_t member_mib = ParseQuantity(cluster.shard.storage_size).value_or(0) >> 20;
+  return fmt::format("{}Mi", member_mib * cluster.shard_groups);
+}
+
 // The archive itself needs no room, so it gets no claim. Its directory is for an export by hand.
 void AddScratch(const api::BackupPods& pods, const std::string& verb, Json* spec) {
   if (verb == "create") return;
+  if (verb == kStandbyVerb) {
+    (*spec)["containers"][0]["volumeMounts"].push_back(
+        {{"name", kReplayerVolume}, {"mountPath", kScratchDir}});
+    return AddVariable("TMPDIR", kScratchDir, spec);
+  }
   Json volume;
   if (pods.scratch_size.empty() || verb == "archive") {
     volume["emptyDir"] = Json::object();
     AddVariable("KDB_KEEP_FREE", kKeepFreePercent, spec);
   } else {
-    Json& claim = volume["ephemeral"]["volumeClaimTemplate"]["spec"];
-    claim["accessModes"] = Json::array({"ReadWriteOnce"});
-    claim["resources"]["requests"]["storage"] = pods.scratch_size;
-    if (!pods.scratch_class.empty()) claim["storageClassName"] = pods.scratch_class;
+    volume["ephemeral"]["volumeClaimTemplate"]["spec"] =
+        ScratchClaimSpec(pods.scratch_size, pods.scratch_class);
   }
   AddVariable("TMPDIR", kScratchDir, spec);
   AddVolume("kdb-scratch", kScratchDir, false, std::move(volume), spec);
 }
+
+bool KeepsRunning(const std::string& verb) { return verb == "archive" || verb == kStandbyVerb; }
 
 Json BackupContainer(const api::Cluster& cluster, const api::BackupPods& pods,
                      const std::string& verb) {
@@ -91,10 +112,11 @@ Json BackupContainer(const api::Cluster& cluster, const api::BackupPods& pods,
                  {"securityContext", ContainerSecurity()},
                  {"terminationMessagePolicy", "FallbackToLogsOnError"}};
   if (!cluster.pull_policy.empty()) container["imagePullPolicy"] = cluster.pull_policy;
-  if (verb != "archive") return container;
-  // Prometheus scrapes ports with the name "admin", and takes their pods for servers.
-  container["ports"].push_back({{"name", "http"}, {"containerPort", kAdminPort}});
-  container["livenessProbe"] = {{"httpGet", {{"path", "/livez"}, {"port", "http"}}},
+  if (!KeepsRunning(verb)) return container;
+  // Prometheus scrapes ports with the name "admin". The operator reports for the archiver.
+  const char* port = verb == kStandbyVerb ? "admin" : "http";
+  container["ports"].push_back({{"name", port}, {"containerPort", kAdminPort}});
+  container["livenessProbe"] = {{"httpGet", {{"path", "/livez"}, {"port", port}}},
                                 {"periodSeconds", 10},
                                 {"timeoutSeconds", 5},
                                 {"failureThreshold", 6}};
@@ -113,14 +135,18 @@ void AddUsersParts(const api::Cluster& cluster, const api::BackupPods& pods, Jso
   }
 }
 
+const char* ComponentOfVerb(const std::string& verb) {
+  return verb == kStandbyVerb ? kStandbyComponent : kBackupComponent;
+}
+
 Json VerbSelector(const api::Cluster& cluster, const std::string& verb) {
-  Json labels = Selector(cluster, kBackupComponent);
+  Json labels = Selector(cluster, ComponentOfVerb(verb));
   labels[kVerbLabel] = verb;
   return labels;
 }
 
 Json VerbLabels(const api::Cluster& cluster, const std::string& verb) {
-  Json labels = Labels(cluster, kBackupComponent);
+  Json labels = Labels(cluster, ComponentOfVerb(verb));
   labels[kVerbLabel] = verb;
   return labels;
 }
@@ -154,13 +180,13 @@ Json BackupPod(const api::Cluster& cluster, const api::BackupPods& pods, const I
   if (!run.role.empty()) AddCallerTls(cluster, run.role, &pod);
   AddUsersParts(cluster, pods, &pod);
   ChooseBackupNodes(cluster, pods, run.verb, &pod["spec"]);
-  if (pods.scratch_size.empty() && replays) {
+  if (pods.scratch_size.empty() && replays && run.verb != kStandbyVerb) {
     LimitScratch(cluster, &pod["spec"]["containers"][0]["resources"]);
   }
   if (!pods.store.service_account.empty()) {
     pod["spec"]["serviceAccountName"] = pods.store.service_account;
   }
-  pod["spec"]["restartPolicy"] = run.verb == "archive" ? "Always" : "Never";
+  pod["spec"]["restartPolicy"] = KeepsRunning(run.verb) ? "Always" : "Never";
   pod["metadata"]["labels"].update(VerbSelector(cluster, run.verb));
   pod["metadata"]["labels"].update(StoreLabels(cluster, pods.store));
   pod["metadata"]["labels"][kManagerLabel] = kOperator;
@@ -193,6 +219,26 @@ Json WithDeadline(Json job, std::chrono::seconds max_age) {
 std::vector<std::string> WithKeep(const api::Backup& backup, std::vector<std::string> flags) {
   if (!backup.keep.empty()) flags.insert(flags.begin(), "--keep=" + backup.keep);
   return flags;
+}
+
+// A restore and a replayer bootstrap meta, and join these groups. `source` is the archive's
+// cluster.
+Invocation OnNewServers(const api::Cluster& cluster, const std::string& verb,
+                        const std::string& source, const std::set<uint64_t>& gids) {
+  const auto servers = [&](uint64_t gid) {
+    return fmt::format("{}", fmt::join(Addresses(cluster, gid), ","));
+  };
+  Invocation run{
+      .verb = verb,
+      .flags = {"--meta=" + servers(0)},
+      .role = "admin",
+      .cluster_id = source,
+      // Without a password, the old rules of `default` may be all that protects the data.
+      .skips_default_user = cluster.auth};
+  for (const uint64_t gid : gids) {
+    run.flags.push_back(fmt::format("--group={}={}", gid, servers(gid)));
+  }
+  return run;
 }
 
 Json CreateTemplate(const api::Cluster& cluster, const api::Backup& backup,
@@ -329,19 +375,7 @@ Desired RequestedBackup(const api::Cluster& cluster, const api::Backup& backup,
 
 Desired RestoreJob(const api::Cluster& cluster, const api::Restore& restore,
                    const std::set<uint64_t>& gids) {
-  const auto servers = [&](uint64_t gid) {
-    return fmt::format("{}", fmt::join(Addresses(cluster, gid), ","));
-  };
-  Invocation run{
-      .verb = "restore",
-      .flags = {"--meta=" + servers(0)},
-      .role = "admin",
-      .cluster_id = restore.cluster_id,
-      // Without a password, the old rules of `default` may be all that protects the data.
-      .skips_default_user = cluster.auth};
-  for (const uint64_t gid : gids) {
-    run.flags.push_back(fmt::format("--group={}={}", gid, servers(gid)));
-  }
+  Invocation run = OnNewServers(cluster, "restore", restore.cluster_id, gids);
   if (!restore.backup.empty()) run.flags.push_back("--backup=" + restore.backup);
   if (!restore.time.empty()) run.flags.push_back("--at=" + restore.time);
   if (restore.allow_stale) run.flags.emplace_back("--allow-stale");
@@ -359,6 +393,35 @@ Desired RestoreMark(const api::Cluster& cluster, const api::Restore& restore, co
     mark["data"].update({{"namedBackup", named.dump()}, {"restoredBy", cluster.uid}});
   }
   return {kube::kConfigMap, std::move(mark)};
+}
+
+// Only one process may use the volume, which a StatefulSet ensures also if a node is cut off.
+Desired ReplayerSet(const api::Cluster& cluster, const api::Standby& standby,
+                    const std::set<uint64_t>& gids) {
+  Invocation run = OnNewServers(cluster, kStandbyVerb, standby.primary, gids);
+  run.flags.push_back(fmt::format("--scratch={}", kScratchDir));
+  run.flags.push_back(fmt::format("--http=:{}", kAdminPort));
+  if (!standby.fence_store.empty()) run.flags.push_back("--fence-store=" + standby.fence_store);
+  if (!standby.fence_region.empty()) {
+    run.flags.push_back("--fence-s3-region=" + standby.fence_region);
+  }
+  Json pod = BackupPod(cluster, standby.pods, run);
+  const std::string stamp = fmt::format("{:08x}", Crc32c(pod.dump()));
+  pod["metadata"]["annotations"][kJobStampAnnotation] = stamp;
+  const Json labels = VerbLabels(cluster, run.verb);
+  Json claim = Kept(kube::kVolumeClaim, cluster, kReplayerVolume, labels);
+  claim["metadata"].erase("namespace");
+  claim["spec"] =
+      ScratchClaimSpec(ReplayerVolumeSize(cluster, standby.pods), standby.pods.scratch_class);
+  return Owned(kube::kStatefulSet, cluster, StandbyName(cluster), labels,
+               {{"spec",
+                 {{"serviceName", StandbyName(cluster)},
+                  {"replicas", cluster.hibernate ? 0 : 1},
+                  {"podManagementPolicy", "Parallel"},
+                  {"updateStrategy", {{"type", "OnDelete"}}},
+                  {"selector", {{"matchLabels", VerbSelector(cluster, run.verb)}}},
+                  {"template", std::move(pod)},
+                  {"volumeClaimTemplates", Json::array({claim})}}}});
 }
 
 Desired RescueJob(const api::Cluster& cluster, const std::string& cluster_id,

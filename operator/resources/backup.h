@@ -24,6 +24,7 @@ inline constexpr char kResultAnnotation[] = "kdb.eraft.io/result";
 // The annotation of an import's pod that kdb-backup reads as the word that a person would type.
 inline constexpr char kImportStepAnnotation[] = "kdb.eraft.io/import-step";
 inline constexpr char kBackupContainer[] = "backup";
+inline constexpr char kStandbyVerb[] = "standby";
 
 // A cluster's name has at most 40 characters, and a CronJob's may have 52.
 inline std::string ScheduleName(const api::Cluster& cluster) { return cluster.name + "-backup"; }
@@ -31,6 +32,11 @@ inline std::string VerifyName(const api::Cluster& cluster) { return cluster.name
 inline std::string ArchiveName(const api::Cluster& cluster) { return cluster.name + "-archive"; }
 // The Job, and the ConfigMap that marks the volumes as half restored.
 inline std::string RestoreName(const api::Cluster& cluster) { return cluster.name + "-restore"; }
+// The StatefulSet of a standby's replayer, and its pod.
+inline std::string StandbyName(const api::Cluster& cluster) { return cluster.name + "-standby"; }
+inline std::string ReplayerPodName(const api::Cluster& cluster) {
+  return StandbyName(cluster) + "-0";
+}
 inline std::string RescueName(const api::Cluster& cluster) { return cluster.name + "-rescue"; }
 inline std::string ImportName(const api::Cluster& cluster) { return cluster.name + "-import"; }
 
@@ -59,6 +65,10 @@ Desired RestoreJob(const api::Cluster& cluster, const api::Restore& restore,
 // It is kept with the volumes. `named` is what the restore's KDBBackup says, or null.
 Desired RestoreMark(const api::Cluster& cluster, const api::Restore& restore,
                     const kube::Json& named);
+
+// Makes the shard groups with these ids a standby. Its pod does not depend on `standby.promotion`.
+Desired ReplayerSet(const api::Cluster& cluster, const api::Standby& standby,
+                    const std::set<uint64_t>& gids);
 
 // Rescues the groups of spec.rescue into the groups `targets`. `whole_until` is the value of the
 // flag of that name.

@@ -57,8 +57,8 @@ void ChooseBackupNodes(const api::Cluster& cluster, const api::BackupPods& pods,
                        const std::string& verb, kube::Json* spec) {
   if (verb == "archive") LeaveLostNode(pods, spec);
   const std::string architecture = ArchitectureOfLog(cluster, verb);
-  // A restore replays the log of another cluster.
-  if (architecture.empty() || pods.any_architecture || verb == "restore") return;
+  const bool has_other_log = verb == "restore" || verb == "standby";
+  if (architecture.empty() || pods.any_architecture || has_other_log) return;
   if (!pods.store.claim.empty()) {
     // All pods of a PVC share one node. A hard rule would strand them if the volume is local.
     PreferArchitecture(architecture, spec);

@@ -16,8 +16,9 @@ inline constexpr char kComponentLabel[] = "app.kubernetes.io/component";
 inline constexpr char kManagerLabel[] = "app.kubernetes.io/managed-by";
 inline constexpr char kZoneLabel[] = "topology.kubernetes.io/zone";
 inline constexpr char kOperator[] = "kdb-operator";
-// The component of all that runs kdb-backup.
+// The component of all that runs kdb-backup, except the replayer of a standby.
 inline constexpr char kBackupComponent[] = "backup";
+inline constexpr char kStandbyComponent[] = "standby";
 inline constexpr char kPlaceholderComponent[] = "placeholder";
 
 inline constexpr int kMetaPort = 8080;
@@ -79,13 +80,14 @@ std::string KvSeed(const api::Cluster& cluster);
 
 // Such objects are no part of the database: its health, roll-outs and TLS steps leave them out.
 inline bool IsOfBackups(const kube::Json& object) {
-  return kube::LabelOf(object, kComponentLabel) == kBackupComponent;
+  const std::string component = kube::LabelOf(object, kComponentLabel);
+  return component == kBackupComponent || component == kStandbyComponent;
 }
 inline bool IsPlaceholder(const kube::Json& object) {
   return kube::LabelOf(object, kComponentLabel) == kPlaceholderComponent;
 }
 
-// component: meta, shard, proxy or backup; empty: of the whole cluster.
+// component: meta, shard, proxy, backup or standby; empty: of the whole cluster.
 kube::Json Labels(const api::Cluster& cluster, const std::string& component, uint64_t gid = 0);
 // Those labels that never change: a selector cannot.
 kube::Json Selector(const api::Cluster& cluster, const std::string& component, uint64_t gid = 0);

@@ -256,6 +256,8 @@ Desired NetworkPolicy(const Cluster& cluster) {
   Json components = Json::array({"meta", "shard"});
   // The operator reads these pods' metrics, also in a namespace that denies all by default.
   if (cluster.backup || cluster.live_import) components.push_back(kBackupComponent);
+  // The replayer's metrics are as open as the servers'.
+  if (cluster.stands_by) components.push_back(kStandbyComponent);
   pods["matchExpressions"].push_back(
       {{"key", kComponentLabel}, {"operator", "In"}, {"values", std::move(components)}});
   return IngressPolicy(cluster, PolicyName(cluster), std::move(pods),

@@ -7,6 +7,7 @@
 #include <set>
 #include <sstream>
 
+#include "operator/resources/backup.h"
 #include "operator/resources/names.h"
 #include "operator/resources/pods.h"
 #include "operator/resources/quantity.h"
@@ -32,7 +33,8 @@ Cluster Parse(const char* spec) {
 
 const std::map<std::string, Cluster>& Clusters() {
   static const std::map<std::string, Cluster> kClusters{
-      {"defaults", Parse(R"({"image": "eraftkdb/eraftkdb:0.1.0"})")}, {"custom", Parse(R"({
+      {"defaults", Parse(R"({"image": "eraftkdb/eraftkdb:0.1.0"})")},
+      {"custom", Parse(R"({
          "image": "example/kdb:1", "imagePullPolicy": "Never",
          "meta": {"replicas": 1, "storage": {"size": "2Gi", "className": "fast"}},
          "shards": {"count": 2, "replicas": 5, "resources": {"limits": {"memory": "4Gi"}}},
@@ -46,7 +48,14 @@ const std::map<std::string, Cluster>& Clusters() {
          "podTemplate": {"labels": {"team": "x", "app.kubernetes.io/name": "no"},
                          "annotations": {"note": "y"},
                          "spec": {"priorityClassName": "high", "topologySpreadConstraints": [],
-                                  "containers": [{"name": "sidecar", "image": "s"}]}}})")}};
+                                  "containers": [{"name": "sidecar", "image": "s"}]}}})")},
+      {"standby", Parse(R"({
+         "image": "eraftkdb/eraftkdb:0.10.0", "meta": {"replicas": 1},
+         "shards": {"count": 2, "replicas": 1},
+         "standby": {"store": {"url": "s3://replica/shop", "credentialsSecretName": "s3"},
+                     "clusterID": "west", "scratch": {"storageClassName": "fast"},
+                     "fenceStore": {"url": "s3://original/shop", "region": "eu-west-1"},
+                     "promote": {"mode": "Drill", "clusterID": "east"}}})")}};
   return kClusters;
 }
 
@@ -57,6 +66,7 @@ std::vector<Desired> Objects(const Cluster& cluster) {
                            ServerObjects(cluster, 2, cluster.shard.replicas)}) {
     all.insert(all.end(), part.begin(), part.end());
   }
+  if (cluster.standby) all.push_back(ReplayerSet(cluster, *cluster.standby, {1, 2}));
   return all;
 }
 

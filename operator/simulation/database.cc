@@ -134,6 +134,9 @@ class SimulatedDatabase final : public tasks::Database {
     servers_.sharing.SetBalance(request, &servers_.catalog);
     return absl::OkStatus();
   }
+  absl::Status ChangeRole(const catalog::RoleStep&) override {
+    return absl::UnimplementedError("the simulation has no archive");
+  }
   absl::StatusOr<limitspb::Database> GetLimit(const catalog::Catalog&, uint32_t database) override {
     return servers_.sharing.Get(database);
   }

@@ -8,11 +8,6 @@
 namespace kdb::tasks {
 namespace {
 
-bool IsStore(const api::Cluster& cluster, const std::string& claim) {
-  return (cluster.backup && claim == cluster.backup->pods.store.claim) ||
-         (cluster.restore && claim == cluster.restore->pods.store.claim);
-}
-
 // A server that reports the cluster's id shows that its volume is ours.
 bool NeedsAdoption(const Scope& scope, const Server& server) {
   // If the identity was lost, a later task records the id of the catalog.
@@ -20,7 +15,7 @@ bool NeedsAdoption(const Scope& scope, const Server& server) {
       scope.cluster_id.empty() && scope.catalog ? scope.catalog->cluster_id() : scope.cluster_id;
   return server.status && !id.empty() && server.status->cluster_id() == id &&
          scope.ClaimOf(server) == nullptr &&
-         !IsStore(scope.cluster, resources::ClaimName(server.pod));
+         !scope.cluster.IsStoreClaim(resources::ClaimName(server.pod));
 }
 
 }  // namespace

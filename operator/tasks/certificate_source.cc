@@ -7,6 +7,7 @@
 
 #include "operator/resources/names.h"
 #include "operator/tasks/objects.h"
+#include "operator/tasks/role/logins.h"
 
 namespace kdb::tasks {
 namespace {
@@ -56,7 +57,8 @@ Outcome KeepAuthority(Scope& scope, const kube::Json& secret, CertificateSource*
              {tls::kKeyFile, made->key},
              {kGenerationFile, std::to_string(cluster.tls.ca_generation)},
              {kSinceFile, std::to_string(now_s)}};
-    const resources::Desired desired{kube::kSecret, resources::AuthoritySecret(cluster, files)};
+    resources::Desired desired{kube::kSecret, resources::AuthoritySecret(cluster, files)};
+    MarkAsGenerated(cluster, tls::kCertificateFile, &desired.object);
     const auto written = secret.is_null() ? scope.api.Create(desired.kind, desired.object)
                                           : scope.api.Patch(desired.kind, cluster.ns, name,
                                                             {{"data", desired.object["data"]}});

@@ -24,7 +24,6 @@ constexpr char kRotationFile[] = "rotation";
 constexpr char kTrusting[] = "Trusting";
 constexpr char kReissuing[] = "Reissuing";
 constexpr char kDropping[] = "Dropping";
-constexpr char kWaitingForClients[] = "WaitingForClients";
 
 // What the operator made the clients' certificate from.
 constexpr char kClientsRequestFile[] = "clients-request";

@@ -22,6 +22,9 @@
 
 namespace kdb::tasks {
 
+// The state of a rotation in which the proxies keep a certificate from the previous CA.
+inline constexpr char kWaitingForClients[] = "WaitingForClients";
+
 // Where new certificates come from. Times are Unix times in seconds.
 struct CertificateSource {
   // The parts that are in use, and whose inputs are valid.

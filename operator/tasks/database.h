@@ -80,6 +80,8 @@ class Database {
   // These need meta's apply level 6. PlanGroups is a dry run of SetGroups.
   virtual absl::StatusOr<metapb::Plan> PlanGroups(const std::vector<uint64_t>& gids) = 0;
   virtual absl::Status SetBalance(const metapb::SetBalanceRequest& request) = 0;
+  // This needs meta's apply level 8.
+  virtual absl::Status ChangeRole(const catalog::RoleStep& step) = 0;
 
   // These ask the group that owns the database. UNIMPLEMENTED: it runs an older release.
   virtual absl::StatusOr<limitspb::Database> GetLimit(const catalog::Catalog& catalog,

@@ -30,6 +30,8 @@ struct FakeServers {
   absl::Status set_groups = absl::OkStatus();
   absl::Status user_calls = absl::OkStatus();
   absl::Status limit_calls = absl::OkStatus();
+  absl::Status role_calls = absl::OkStatus();
+  std::optional<metapb::StandbyProgress> replayer;  // its last report
   FakeSharing sharing;
   metapb::Plan plan;
   metapb::BalanceStatus balancer;
@@ -270,6 +272,7 @@ class FakeDatabase final : public Database {
     for (const auto& [gid, usage] : servers_.usage) *reply.add_groups() = usage;
     if (servers_.catalog.balance().on()) *reply.mutable_balance() = servers_.balancer;
     if (servers_.upgrade) *reply.mutable_upgrade() = *servers_.upgrade;
+    if (servers_.replayer) *reply.mutable_standby() = *servers_.replayer;
     return reply;
   }
   absl::StatusOr<metapb::ListCrossSlotReply> ListCrossSlot() override {
@@ -314,6 +317,20 @@ class FakeDatabase final : public Database {
   absl::Status SetBalance(const metapb::SetBalanceRequest& request) override {
     KDB_RETURN_IF_ERROR(servers_.Note("balance"));
     servers_.sharing.SetBalance(request, &servers_.catalog);
+    return absl::OkStatus();
+  }
+  // The operator only demotes and promotes.
+  absl::Status ChangeRole(const catalog::RoleStep& step) override {
+    KDB_RETURN_IF_ERROR(servers_.role_calls);
+    if (step.has_demote()) {
+      KDB_RETURN_IF_ERROR(servers_.Note("demote " + step.demote().successor()));
+      servers_.catalog.mutable_demotion()->set_successor(step.demote().successor());
+      return absl::OkStatus();
+    }
+    KDB_RETURN_IF_ERROR(
+        servers_.Note("promote " + catalog::Standby::Promotion_Name(step.promote().promotion())));
+    servers_.catalog.mutable_standby()->set_promotion(step.promote().promotion());
+    servers_.catalog.mutable_standby()->set_allow_stale(step.promote().allow_stale());
     return absl::OkStatus();
   }
   absl::StatusOr<limitspb::Database> GetLimit(const catalog::Catalog&, uint32_t database) override {

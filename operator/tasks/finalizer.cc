@@ -34,10 +34,7 @@ std::vector<kube::Object> DoomedObjects(const Scope& scope, const kube::Kind& ki
   const api::Cluster& cluster = scope.cluster;
   std::vector<kube::Object> objects = scope.store.Of(kind, cluster.ns, cluster.name);
   std::erase_if(objects, [&](const kube::Object& object) {
-    const std::string name = kube::NameOf(*object);
-    return kind == kube::kVolumeClaim &&
-           ((cluster.backup && name == cluster.backup->pods.store.claim) ||
-            (cluster.restore && name == cluster.restore->pods.store.claim));
+    return kind == kube::kVolumeClaim && cluster.IsStoreClaim(kube::NameOf(*object));
   });
   return objects;
 }

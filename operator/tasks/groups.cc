@@ -73,7 +73,7 @@ Outcome JoinChosen(Scope& scope) {
 }
 
 Outcome AssignSlots(Scope& scope) {
-  if (!scope.roster.founding) return Done();
+  if (!scope.roster.founding || scope.stands_by) return Done();
   if (Outcome outcome = JoinChosen(scope); !outcome.done()) return outcome;
   for (const auto& [gid, slots] : FirstShares(scope)) {
     if (absl::Status s = scope.database.Move(gid, slots); !s.ok()) return Retry("Creating", s);

@@ -70,10 +70,15 @@ std::string FieldOrWord(const std::string& word, const std::string& verb) {
   }
   if (verb == "rescue" && word == "--empty") return "spec.rescue.acceptEmptySlots";
   if (verb == "rescue" && word == "--choose-again") return "spec.rescue.chooseAgain";
-  const bool restores = verb == "restore";
+  if (verb == resources::kStandbyVerb) {
+    if (word == "--allow-stale") return "spec.standby.promote.allowStale";
+    if (word == "--fence-store") return "spec.standby.fenceStore";
+    if (word == "--backup" || word == "--at" || word == "--allow-mismatch") return word;
+  }
+  const bool restores = verb == "restore" || verb == resources::kStandbyVerb;
   const auto* found = std::ranges::find(kFlagFields, word, &FlagField::flag);
   const bool known = found != std::end(kFlagFields) && (restores || !found->only_restore);
-  return known ? fmt::format("spec.{}.{}", restores ? "restore" : "backup", found->field) : word;
+  return known ? fmt::format("spec.{}.{}", restores ? verb : "backup", found->field) : word;
 }
 
 std::vector<std::string> CredentialKeys(const api::BackupStore& store) {
@@ -95,11 +100,12 @@ std::vector<kube::Object> PodsOfJob(const Scope& scope, const kube::Json& job) {
   return pods;
 }
 
-// Null while the container has not ended.
+// Null while the container has not ended. A container that waits for its restart has ended.
 kube::Json EndOfContainer(const kube::Json& pod) {
   for (const kube::Json& container : kube::PartAt(pod, "/status/containerStatuses")) {
     if (kube::TextAt(container, "/name") != resources::kBackupContainer) continue;
-    return kube::PartAt(container, "/state/terminated");
+    const bool waits = !kube::PartAt(container, "/state/waiting").is_null();
+    return kube::PartAt(container, waits ? "/lastState/terminated" : "/state/terminated");
   }
   return {};
 }
@@ -129,12 +135,6 @@ std::string RawErrorOfPod(const kube::Json& pod) {
     if (!text.empty()) return Shortened(text);
   }
   return "";
-}
-
-std::string ErrorOfPod(const kube::Json& pod) {
-  const std::string error = RawErrorOfPod(pod);
-  if (!error.empty()) return WithFieldNames(error, kube::LabelOf(pod, resources::kVerbLabel));
-  return fmt::format("it exited with code {}", kube::At<int>(EndOfContainer(pod), "/exitCode", -1));
 }
 
 // Splits a text into words and single other characters, so that the parts add up to the text.
@@ -224,6 +224,12 @@ JobState StateOfPods(const Scope& scope, const std::vector<kube::Object>& pods) 
 }
 
 }  // namespace
+
+std::string ErrorOfPod(const kube::Json& pod) {
+  const std::string error = RawErrorOfPod(pod);
+  if (!error.empty()) return WithFieldNames(error, kube::LabelOf(pod, resources::kVerbLabel));
+  return fmt::format("it exited with code {}", kube::At<int>(EndOfContainer(pod), "/exitCode", -1));
+}
 
 Outcome CheckSecret(Scope& scope, const std::string& name, const std::string& field,
                     const std::vector<std::string>& keys) {

@@ -26,6 +26,8 @@ struct JobState {
 };
 
 JobState StateOfJob(const Scope& scope, const kube::Json& job);
+// Says why kdb-backup has ended in this pod, with the spec's fields in the place of flags.
+std::string ErrorOfPod(const kube::Json& pod);
 
 // Replaces the flags in a message of this verb of kdb-backup by the fields that set them.
 std::string WithFieldNames(const std::string& message, const std::string& verb);

@@ -51,7 +51,8 @@ Pass RunTasks(std::span<const Task> tasks, Scope& scope) {
   Pass pass;
   for (const Task& task : tasks) {
     const bool asleep = task.needs_pods && scope.cluster.hibernate;
-    const bool runs = paused ? task.looks : !asleep && NeedsAreDone(pass, task);
+    const bool unfit = task.needs_primary && (scope.stands_by || scope.demoted);
+    const bool runs = paused ? task.looks : !asleep && !unfit && NeedsAreDone(pass, task);
     pass.results.push_back({&task, runs ? std::optional(task.run(scope)) : std::nullopt});
   }
   return pass;

@@ -13,6 +13,7 @@
 #include "operator/resources/names.h"
 #include "operator/tasks/objects.h"
 #include "operator/tasks/pods.h"
+#include "operator/tasks/role/logins.h"
 #include "operator/tasks/tasks.h"
 #include "pkg/base/random.h"
 #include "pkg/base/text.h"
@@ -141,7 +142,8 @@ Outcome KeepPassword(Scope& scope) {
                   WithSecretAdvice(
                       cluster, fmt::format("the Secret {} with the password was deleted", name)));
     }
-    const resources::Desired made{kube::kSecret, resources::PasswordSecret(cluster, NewPassword())};
+    resources::Desired made{kube::kSecret, resources::PasswordSecret(cluster, NewPassword())};
+    MarkAsGenerated(cluster, api::kPasswordKey, &made.object);
     secret = scope.api.Create(made.kind, made.object);
     if (!secret.ok()) return Refused(made, secret.status());
   }

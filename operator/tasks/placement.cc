@@ -61,6 +61,7 @@ std::vector<Team> TeamsOf(const Scope& scope) {
   }
   std::vector<Team> teams;
   for (auto& [gid, group] : groups) teams.push_back(std::move(group));
+  if (scope.stands_by) return teams;
   Team proxies{std::nullopt, scope.cluster.proxy.replicas, 1, scope.ProxyPods()};
   std::erase_if(proxies.pods, [](const kube::Object& pod) { return !IsReady(*pod); });
   teams.push_back(std::move(proxies));

@@ -159,6 +159,18 @@ Roster RosterOf(const api::Cluster& cluster, const catalog::Catalog& catalog,
   return roster;
 }
 
+Roster RosterOfStandby(const catalog::Catalog& catalog, const GroupObjects& objects) {
+  Roster roster{.stands_by = true, .waiting = objects.sets};
+  for (const catalog::Group& group : catalog.groups()) {
+    if (!shard::HasJoined(group)) continue;
+    roster.core.insert(group.gid());
+    roster.waiting.erase(group.gid());
+  }
+  roster.chosen = roster.core;
+  roster.unused_id = HighestId(catalog, objects) + 1;
+  return roster;
+}
+
 Gids SlotOwners(const catalog::Catalog& catalog) {
   Gids owners;
   for (const catalog::SlotRange& range : catalog.slots()) owners.insert(range.gid());

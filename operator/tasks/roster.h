@@ -30,8 +30,10 @@ struct GroupObjects {
 };
 
 struct Roster {
-  // The cluster does not exist yet, or some slots have no owner.
+  // The cluster does not exist yet, or some slots still need an owner.
   bool founding = false;
+  // The groups are those of a standby. They own no slots, and stay the same until the promotion.
+  bool stands_by = false;
   // The `count` groups that should share the slots. Empty while the catalog is not known.
   Gids chosen = {};
   // The groups that the cluster consists of now: joined and abandoned ones, and the chosen ones
@@ -53,6 +55,8 @@ Roster RosterBeforeFounding(const api::Cluster& cluster, const GroupObjects& obj
 Roster RosterWithoutCatalog(const GroupObjects& objects);
 Roster RosterOf(const api::Cluster& cluster, const catalog::Catalog& catalog,
                 const GroupObjects& objects);
+// For a standby whose replayer has joined its groups.
+Roster RosterOfStandby(const catalog::Catalog& catalog, const GroupObjects& objects);
 
 // The groups that own slots.
 Gids SlotOwners(const catalog::Catalog& catalog);

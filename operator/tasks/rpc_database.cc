@@ -192,6 +192,10 @@ absl::Status RpcDatabase::SetBalance(const metapb::SetBalanceRequest& request) {
   return meta_->SetBalance(request, kQueryTimeout);
 }
 
+absl::Status RpcDatabase::ChangeRole(const catalog::RoleStep& step) {
+  return meta_->ChangeRole(step, kQueryTimeout).status();
+}
+
 absl::StatusOr<limitspb::Database> RpcDatabase::GetLimit(const catalog::Catalog& catalog,
                                                          uint32_t database) {
   return limits_->Get(catalog, database, kStatusTimeout);

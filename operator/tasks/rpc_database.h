@@ -50,6 +50,7 @@ class RpcDatabase final : public Database {
   absl::StatusOr<rescuepb::SurveyReply> SurveyRescue() override;
   absl::StatusOr<metapb::Plan> PlanGroups(const std::vector<uint64_t>& gids) override;
   absl::Status SetBalance(const metapb::SetBalanceRequest& request) override;
+  absl::Status ChangeRole(const catalog::RoleStep& step) override;
   absl::StatusOr<limitspb::Database> GetLimit(const catalog::Catalog& catalog,
                                               uint32_t database) override;
   absl::StatusOr<limitspb::SetReply> SetLimit(const catalog::Catalog& catalog,

@@ -74,7 +74,7 @@ bool Scope::MembersAreCertain(uint64_t gid) const {
 
 Gids Scope::VitalGroups() const {
   Gids vital = roster.core;
-  if (catalog && !roster.founding) {
+  if (catalog && !roster.founding && !roster.stands_by) {
     vital = SlotOwners(*catalog);
     vital.insert(catalog->wanted().begin(), catalog->wanted().end());
   }

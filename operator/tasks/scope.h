@@ -85,6 +85,7 @@ struct Scope {
   api::PodTls& pod_tls;  // that of `cluster`, for ChooseTls to set
   std::string& image;    // that of `cluster`, for ChooseImage to replace
   api::Cluster& sizes;   // `cluster`, for KeepGrownSizes to raise the sizes of volumes
+  bool& stands_by;       // that of `cluster`, for AskServers to correct
   kube::Api& api;
   const kube::Store& store;
   Database& database;
@@ -98,6 +99,7 @@ struct Scope {
   absl::Status catalog_error = {};               // OK also if meta was not asked
   // Nothing: meta's leader does not answer or cannot move slots, and `catalog` may be an old one.
   std::optional<metapb::ListMovesReply> moves = {};
+  bool demoted = false;
   Roster roster = {};
   std::vector<Server> servers = {};          // of meta, the core groups and the waiting groups
   std::optional<uint64_t> trial_group = {};  // its StatefulSet gets the storage that is on trial
@@ -134,6 +136,8 @@ struct Scope {
   // RestoreData sets these.
   bool awaits_restore = false;  // no client may be served yet
   kube::Json restored = {};     // for status.restored; null: no restore has ended
+  // CompareLogins sets it: what a promotion would change for clients. Null: not known.
+  kube::Json login_warnings = {};
   // ReadBackups sets it.
   BackupRecord backups = {};
   // For status.import. ReadImport sets it, and KeepImport adds why no Job starts.

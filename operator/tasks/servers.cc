@@ -5,9 +5,11 @@
 #include <utility>
 
 #include "operator/resources/names.h"
+#include "operator/tasks/role/role.h"
 #include "operator/tasks/scaling_checks.h"
 #include "operator/tasks/tasks.h"
 #include "pkg/base/status.h"
+#include "pkg/shard/cluster_role.h"
 
 namespace kdb::tasks {
 namespace {
@@ -137,7 +139,9 @@ absl::Status DecideRoster(Scope& scope) {
   const GroupObjects objects = FindGroupObjects(scope.cluster, scope.store);
   Roster& roster = scope.roster;
   if (scope.catalog) {
-    roster = RosterOf(scope.cluster, *scope.catalog, objects);
+    const bool has_groups = shard::IsStandby(*scope.catalog) && !scope.cluster_id.empty();
+    roster = has_groups ? RosterOfStandby(*scope.catalog, objects)
+                        : RosterOf(scope.cluster, *scope.catalog, objects);
     return absl::OkStatus();
   }
   roster = scope.cluster_id.empty() ? RosterBeforeFounding(scope.cluster, objects)
@@ -179,6 +183,7 @@ Outcome AskServers(Scope& scope) {
   scope.cluster_id = RecordedId(scope);
   AskGroups(scope, {0});
   AskMeta(scope);
+  FindRole(scope);
   if (scope.catalog) scope.memory.foreign_namespace = ForeignNamespace(scope);
   const absl::Status decided = DecideRoster(scope);
   Gids gids = scope.roster.core;

@@ -40,6 +40,10 @@ Outcome ApplyServers(Scope& scope);
 Outcome DeleteUnwantedBudgets(Scope& scope);
 // Runs the Job of spec.restore. Is done when Bootstrap may record or found the cluster.
 Outcome RestoreData(Scope& scope);
+// Keeps the replayer of a standby running. Is done once the standby has a recovery point.
+Outcome KeepReplayer(Scope& scope);
+// Is done when Bootstrap may run: the cluster is no standby, or its replayer has bootstrapped it.
+Outcome AwaitStandby(Scope& scope);
 // Generates the password once, and reads it.
 Outcome KeepPassword(Scope& scope);
 Outcome ApplyProxies(Scope& scope);
@@ -65,6 +69,14 @@ Outcome ReportOutage(Scope& scope);
 Outcome RescueGroups(Scope& scope);
 // Is done when the catalog is known, and is of this namespace.
 Outcome RequireCatalog(Scope& scope);
+// Requests or withdraws the promotion of spec.standby.promote, and waits for any promotion.
+Outcome KeepPromotion(Scope& scope);
+// Demotes the cluster once for each spec.demote, and waits for the final recovery point.
+Outcome KeepDemotion(Scope& scope);
+// Deletes the replayer and its PVC after the promotion.
+Outcome RemoveReplayer(Scope& scope);
+// Finds the logins that a promotion would change.
+Outcome CompareLogins(Scope& scope);
 // Restarts a proxy that a rescue waits for, because it keeps an old catalog.
 Outcome RestartOldProxies(Scope& scope);
 // Deletes the objects of rescued groups, except their claims.
@@ -133,9 +145,15 @@ struct Task {
   // Earlier tasks. This one is skipped unless all of them are done in the same pass.
   std::array<std::string_view, 4> needs = {};
   Concern concern = Concern::kHealth;
-  bool needs_pods = false;  // it is skipped while the cluster hibernates
-  bool looks = false;       // it also runs while the cluster is paused, and changes nothing then
+  bool needs_pods = false;     // it is skipped while the cluster hibernates
+  bool looks = false;          // it also runs while the cluster is paused, and changes nothing then
+  bool needs_primary = false;  // it is skipped in a standby and in a demoted cluster
 };
+
+constexpr Task OnPrimary(Task task) {
+  task.needs_primary = true;
+  return task;
+}
 
 inline constexpr Task kTasks[] = {
     {"finalizer", KeepFinalizer},
@@ -147,12 +165,14 @@ inline constexpr Task kTasks[] = {
     {.name = "outage", .run = FindOutage, .looks = true},
     {.name = "targets", .run = SizeRescueTargets, .looks = true},
     {.name = "activities", .run = FindActivities, .looks = true},
-    {"commands", RecordCrossGroup, {"finalizer"}, Concern::kTuning},
+    OnPrimary({"commands", RecordCrossGroup, {"finalizer"}, Concern::kTuning}),
     {"policy", KeepNetworkPolicy, {"finalizer"}},
     {"claims", AdoptClaims, {"finalizer"}},
     {"objects", ApplyServers, {"finalizer", "image"}},
     {"budgets", DeleteUnwantedBudgets, {"finalizer"}},
     {"restore", RestoreData, {"finalizer", "image"}},
+    {"replayer", KeepReplayer, {"finalizer", "image"}},
+    {"standby", AwaitStandby, {"finalizer"}, Concern::kHealth, true},
     {"password", KeepPassword, {"finalizer"}},
     {"proxies", ApplyProxies, {"password", "image"}},
     {"connection", ApplyConnection, {"password"}},
@@ -162,14 +182,22 @@ inline constexpr Task kTasks[] = {
     {"hibernate", Hibernate, {"finalizer"}},
     {"stuck", RenewStuckPods, {"finalizer", "claims", "image"}, Concern::kHealth, true},
     {"lost", DeleteLostPods, {"finalizer"}},
-    {"bootstrap", Bootstrap, {"finalizer", "servers", "restore"}, Concern::kHealth, true},
+    {"bootstrap",
+     Bootstrap,
+     {"finalizer", "servers", "restore", "standby"},
+     Concern::kHealth,
+     true},
     {.name = "majority", .run = ReportOutage, .looks = true},
     {"catalog", RequireCatalog, {"bootstrap"}},
+    {"promotion", KeepPromotion, {"catalog"}, Concern::kTuning},
+    {"demotion", KeepDemotion, {"catalog"}, Concern::kTuning},
+    {"promoted", RemoveReplayer, {"finalizer"}, Concern::kTuning},
+    {.name = "logins", .run = CompareLogins, .concern = Concern::kTuning, .looks = true},
     {"rescue", RescueGroups, {"finalizer", "image", "outage"}},
     {"stale", RestartOldProxies, {"catalog"}},
     {"rescued", RemoveRescuedGroups, {"catalog"}},
     {"slots", AssignSlots, {"catalog"}},
-    {"limits", KeepLimits, {"slots"}, Concern::kTuning},
+    OnPrimary({"limits", KeepLimits, {"slots"}, Concern::kTuning}),
     {"members", KeepMembers, {"catalog", "outage"}},
     {"repair", RepairMembers, {"catalog", "outage", "claims", "image"}},
     {"surplus", DeleteSurplusClaims, {"objects", "catalog"}},
@@ -177,19 +205,20 @@ inline constexpr Task kTasks[] = {
     {"storage", MoveToNewVolumes, {"catalog", "outage", "claims", "image"}},
     {"placement", SpreadPods, {"storage", "volumes", "objects"}},
     {"placeholders", WithdrawPlaceholders, {"finalizer"}},
-    {"balance", KeepBalance, {"catalog"}, Concern::kTuning},
+    OnPrimary({"balance", KeepBalance, {"catalog"}, Concern::kTuning}),
     {"switch", AwaitTls, {"finalizer"}},
     {"rotation", RotateAuthority, {"finalizer", "certificates"}, Concern::kTuning},
-    {"users", KeepUsers, {"catalog"}},
+    OnPrimary({"users", KeepUsers, {"catalog"}}),
     {"downgrade", ReportOldImage, {"finalizer"}},
     {"backups", KeepBackups, {"finalizer", "image"}, Concern::kBackups},
     {"requests", RunRequestedBackups, {"finalizer", "image"}, Concern::kTuning},
     {.name = "results", .run = ReadBackups, .concern = Concern::kBackups, .looks = true},
     {.name = "lag", .run = ReadImport, .concern = Concern::kTuning, .looks = true},
     {"import", KeepImport, {"finalizer", "image"}, Concern::kTuning},
-    {"add", AddGroups, {"objects", "proxies", "slots", "rescue"}, Concern::kScaling},
-    {"spread", SpreadSlots, {"objects", "proxies", "slots", "rescue"}, Concern::kScaling},
-    {"remove", RemoveGroups, {"catalog", "rescue"}, Concern::kScaling},
+    OnPrimary({"add", AddGroups, {"objects", "proxies", "slots", "rescue"}, Concern::kScaling}),
+    OnPrimary(
+        {"spread", SpreadSlots, {"objects", "proxies", "slots", "rescue"}, Concern::kScaling}),
+    OnPrimary({"remove", RemoveGroups, {"catalog", "rescue"}, Concern::kScaling}),
     {"leaders", BalanceLeaders, {"outage", "members"}, Concern::kTuning},
     {"tidy", TidyObjects, {"objects", "proxies"}, Concern::kTuning},
 };

@@ -91,6 +91,31 @@ spec:
                 oldSelf.status.restored.allowStale == (has(self.spec.restore.allowStale) && self.spec.restore.allowStale)
               fieldPath: .spec.restore
               message: "the restore has ended, so another store or allowStale would do nothing: remove spec.restore, or create another KDBCluster for it"
+            - rule: >-
+                !(has(self.spec.standby.store.url) || has(self.spec.standby.store.claimName)) ||
+                !(has(self.spec.restore.store.url) || has(self.spec.restore.store.claimName) || has(self.spec.restore.backupName))
+              fieldPath: .spec.standby
+              message: "standby and restore exclude each other: a standby gets its data from the primary's archive"
+            - rule: >-
+                !(has(self.spec.standby.store.url) || has(self.spec.standby.store.claimName)) || self.spec.__import__.from == ''
+              fieldPath: .spec.standby
+              message: "standby and import exclude each other: promote the standby and remove spec.standby first"
+            # The operator writes status.standby as soon as it sees the field, and keeps it after the promotion.
+            - rule: >-
+                !(has(self.spec.standby.store.url) || has(self.spec.standby.store.claimName)) ||
+                has(oldSelf.spec.standby.store.url) || has(oldSelf.spec.standby.store.claimName) || has(oldSelf.status.standby)
+              fieldPath: .spec.standby
+              message: "only a new cluster can become a standby: create another KDBCluster for it"
+            - rule: >-
+                has(self.spec.standby.store.url) || has(self.spec.standby.store.claimName) ||
+                !(has(oldSelf.spec.standby.store.url) || has(oldSelf.spec.standby.store.claimName)) ||
+                has(oldSelf.status.standby) || has(oldSelf.status.clusterID)
+              fieldPath: .spec.standby
+              message: "the operator has not seen this standby yet, and would create an empty cluster: keep spec.standby, or delete this KDBCluster"
+            - rule: oldSelf.hasValue() || !has(self.spec.standby.promote)
+              optionalOldSelf: true
+              fieldPath: .spec.standby.promote
+              message: "a new cluster cannot be promoted: remove promote, and set it once the standby has its status.clusterID"
             # `import` is a reserved word in these rules.
             - rule: >-
                 self.spec.__import__.step != 'Done' || oldSelf.spec.__import__.step == 'Done' ||
@@ -870,7 +895,7 @@ spec:
                           type: string
                           maxLength: 32
                           default: ""
-                          x-kubernetes-validations:
+                          x-kubernetes-validations: &optionalSize
                             - rule: self == '' || isQuantity(self)
                               message: "not a size: write it like 10Gi"
                         className:
@@ -957,6 +982,125 @@ spec:
                     scratch: *scratch
                     resources: *backupResources
                     podTemplate: *backupPods
+                standby:
+                  description: >-
+                    Makes a new cluster a standby, which replays another cluster's archive and serves nothing until its promotion.
+                    The standby is on if `store` has a url or a claimName. Set this field when you create the cluster. After the
+                    promotion, the field is ignored.
+                  type: object
+                  default: {store: {}}
+                  x-kubernetes-validations:
+                    - rule: has(self.store.url) || has(self.store.claimName) || !has(self.promote)
+                      message: "a promotion needs the standby's store: keep store.url or store.claimName"
+                    - rule: >-
+                        !has(self.fenceStore) || has(self.store.url) &&
+                        self.fenceStore.url.startsWith('s3://') == self.store.url.startsWith('s3://') &&
+                        self.fenceStore.url.startsWith('gs://') == self.store.url.startsWith('gs://')
+                      message: "fenceStore uses the credentials of store: name a bucket of the same provider"
+                  properties:
+                    store: *store
+                    clusterID:
+                      description: The primary's status.clusterID. May be empty if the store has backups of only one cluster.
+                      type: string
+                      maxLength: 64
+                      default: ""
+                    fenceStore:
+                      description: >-
+                        The bucket that the primary's archiver writes to, if `store` is a one-way replica of that bucket. A forced
+                        promotion leaves its fence there, with the endpoint and the credentials of `store`.
+                      type: object
+                      required: [url]
+                      properties:
+                        url:
+                          description: The primary's backup.store.url.
+                          type: string
+                          maxLength: 1024
+                          x-kubernetes-validations:
+                            - rule: self.matches('^((s3|gs)://[^/@:]+|azure://[a-z0-9]+/[-a-z0-9]+)(/.*)?$')
+                              message: "not a bucket: write it like s3://bucket/prefix, gs://bucket/prefix or azure://account/container/prefix"
+                        region:
+                          description: The region of that bucket in S3. If unset, store.region applies.
+                          type: string
+                          minLength: 1
+                          maxLength: 64
+                    promote:
+                      description: >-
+                        Promotes the standby. A new KDBCluster cannot have this field. Removing the field withdraws the request,
+                        unless the promotion has fixed its recovery point.
+                      type: object
+                      required: [mode, clusterID]
+                      properties:
+                        mode:
+                          description: >-
+                            Planned waits for the primary's demotion, and loses nothing. Forced takes the newest recovery point, loses
+                            all later writes, and tries to fence the primary. Drill takes that point, and leaves the primary alone.
+                          type: string
+                          enum: [Planned, Forced, Drill]
+                        clusterID:
+                          description: This standby's own status.clusterID. With another ID, the request is ignored.
+                          type: string
+                          minLength: 1
+                          maxLength: 64
+                        allowStale:
+                          description: >-
+                            With Forced or Drill, also takes a recovery point at which a shard group of the primary was down. Off by
+                            default.
+                          type: boolean
+                    anyArchitecture:
+                      description: >-
+                        Allows replaying the log on a different CPU architecture than the primary has. Some floating-point results
+                        may differ. Off by default.
+                      type: boolean
+                    scratch:
+                      description: The replayer's volume, which has a copy of all data. It is deleted after the promotion.
+                      type: object
+                      default: {}
+                      properties:
+                        size:
+                          description: >-
+                            Twice the size of the primary's data, such as 200Gi. Empty means shards.storage.size times shards.count.
+                            Raising the size grows the volume.
+                          type: string
+                          maxLength: 32
+                          default: ""
+                          x-kubernetes-validations: *optionalSize
+                        storageClassName:
+                          description: StorageClass of a new volume. Empty means the default class.
+                          type: string
+                          maxLength: 253
+                          default: ""
+                    resources:
+                      description: CPU and memory of the replayer. A missing memory limit equals the request, but is at least 1Gi.
+                      type: object
+                      default: {}
+                      x-kubernetes-preserve-unknown-fields: true
+                      properties:
+                        requests: *requests
+                        limits: *limits
+                    podTemplate:
+                      description: Additions to the replayer's pod, as in spec.backup.podTemplate.
+                      type: object
+                      default: {}
+                      properties: *podTemplate
+                demote:
+                  description: >-
+                    Demotes the cluster for a switchover, so that clients get -READONLY for reads and writes. The cluster needs a
+                    running archiver. Removing this field changes nothing; only `kdbctl demote --undo` reopens the cluster.
+                  type: object
+                  required: [clusterID, successor]
+                  x-kubernetes-validations:
+                    - rule: self.successor != self.clusterID
+                      message: "a cluster cannot succeed itself: set successor to the standby's status.clusterID"
+                  properties:
+                    clusterID:
+                      description: This cluster's own status.clusterID. With another ID, the request is ignored.
+                      type: string
+                      minLength: 1
+                      maxLength: 64
+                    successor:
+                      description: The status.clusterID of the one standby that may take over. Empty means that only a restore may.
+                      type: string
+                      maxLength: 64
                 import:
                   description: >-
                     Live migration from a running Redis or Valkey. The migration is on if `from` is set. The cluster must be
@@ -1316,6 +1460,64 @@ spec:
                     allowStale:
                       description: The value of spec.restore.allowStale during the restore. Present together with `store`.
                       type: boolean
+                standby:
+                  description: Present in a standby, also after its promotion.
+                  type: object
+                  properties:
+                    primary:
+                      description: ID of the cluster whose archive the standby replays.
+                      type: string
+                    time:
+                      description: >-
+                        The newest recovery point that all shard groups have. Absent while the replayer fills them. After the
+                        promotion, the point that the cluster started from.
+                      type: string
+                      format: date-time
+                    activity:
+                      description: What the replayer does besides following, such as a fill.
+                      type: string
+                    problem:
+                      description: Why the replayer does not advance, or does not promote.
+                      type: string
+                    promoted:
+                      description: True once the cluster is an ordinary one.
+                      type: boolean
+                    loginWarnings:
+                      description: The passwords and CAs that a promotion would change for clients.
+                      type: array
+                      items:
+                        type: string
+                    ignored:
+                      description: Why spec.standby.promote does nothing.
+                      type: string
+                    declaredPromotion:
+                      description: True if the request for promotion is from the spec, so that removing it there withdraws it.
+                      type: boolean
+                demotion:
+                  description: Present while the cluster is demoted.
+                  type: object
+                  properties:
+                    successor:
+                      description: ID of the standby that may take over. Empty means that only a restore may.
+                      type: string
+                    finalTime:
+                      description: The final recovery point, which has the last write. Absent until that point is stored.
+                      type: string
+                      format: date-time
+                    fenced:
+                      description: True if the successor was promoted by force, and its fence has demoted this cluster.
+                      type: boolean
+                declaredDemotion:
+                  description: The operator's record of spec.demote, so that it never demotes the cluster again after an undo.
+                  type: object
+                  properties:
+                    successor:
+                      description: The value of spec.demote.successor.
+                      type: string
+                    afterUndo:
+                      description: Index in meta's log of the last undo before the field was set.
+                      type: integer
+                      format: int64
                 import:
                   description: Progress of the live migration. Present while spec.import has a source.
                   type: object
@@ -1614,6 +1816,8 @@ spec:
                     DatabasesLimited is True when the limits of spec.databases are in force.
                     Balanced is True when the balancer has nothing to move; only while it is on.
                     SourcePaused is True while a cutover pauses the source's writes; only with spec.import.
+                    Standby is True while a standby follows its primary and is at most a minute behind.
+                    Demoted is True once a demoted cluster has stored its final recovery point.
                     Stalled is True when somebody has to act.
                     SoleOperator is False while two operators watch the cluster, and absent otherwise.
                     Unknown means that the operator could not find out.

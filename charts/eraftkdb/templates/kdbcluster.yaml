@@ -5,7 +5,7 @@
 {{- range $part := list $spec.meta $spec.shards $spec.proxy }}
 {{- $_ := set $part "resources" (include "cluster.resources" $part.resources | fromYaml) }}
 {{- end }}
-{{- range $part := list $spec.backup $spec.restore $spec.import }}
+{{- range $part := list $spec.backup $spec.restore $spec.standby $spec.import }}
 {{- if ($part).resources }}
 {{- $_ := set $part "resources" (include "cluster.resources" $part.resources | fromYaml) }}
 {{- end }}
@@ -20,6 +20,9 @@
 {{- end }}
 {{- if not ($spec.import).from }}
 {{- $_ := unset $spec "import" }}
+{{- end }}
+{{- if not (or ($spec.standby).store ($spec.standby).promote) }}
+{{- $_ := unset $spec "standby" }}
 {{- end }}
 {{- $name := include "cluster.name" . }}
 {{- /* Helm would adopt the object, which then disappears from a release that counts as deployed. */}}

@@ -129,7 +129,8 @@ void AskArchive(Scope& scope, BackupRecord* record) {
 
 Outcome ReadBackups(Scope& scope) {
   const api::Cluster& cluster = scope.cluster;
-  if (!cluster.backup || cluster.deleting || scope.cluster_id.empty()) return Done();
+  if (!cluster.backup || cluster.deleting || scope.cluster_id.empty() || scope.stands_by)
+    return Done();
   BackupRecord record = RecordIn(kube::PartAt(cluster.status, "/backup"),
                                  resources::BackupLocation(*cluster.backup, scope.cluster_id));
   for (const kube::Object& job : scope.store.Of(kube::kJob, cluster.ns, cluster.name)) {

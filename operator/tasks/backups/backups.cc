@@ -18,9 +18,10 @@
 namespace kdb::tasks {
 namespace {
 
-// A cluster that is being founded or restored has nothing to back up.
+// A cluster that is being founded or restored has nothing to back up, and neither has a standby.
 bool HasData(const Scope& scope) {
-  return !scope.cluster_id.empty() && !scope.roster.founding && !scope.awaits_restore;
+  return !scope.cluster_id.empty() && !scope.roster.founding && !scope.awaits_restore &&
+         !scope.stands_by;
 }
 
 // `create` needs meta, and a leader in each group that has slots. It needs no proxy.
@@ -172,6 +173,7 @@ RequestState AdvanceRequest(Scope& scope, const kube::Json& request) {
   }
   if (cluster.hibernate) return {"Pending", "the cluster is hibernated"};
   if (scope.memory.foreign_namespace) return {"Pending", "the volumes are from another namespace"};
+  if (scope.stands_by) return {"Pending", "the cluster is a standby"};
   if (!HasData(scope)) return {"Pending", "the cluster is being created"};
   Outcome outcome = CheckBackupInputs(scope, *cluster.backup);
   if (outcome.done() && !CanBeBackedUp(scope)) {

@@ -15,6 +15,7 @@
 #include "operator/resources/backup.h"
 #include "operator/resources/names.h"
 #include "operator/tasks/backups/named_backup.h"
+#include "operator/tasks/backups/new_servers.h"
 #include "operator/tasks/jobs.h"
 #include "operator/tasks/objects.h"
 #include "operator/tasks/pods.h"
@@ -54,25 +55,9 @@ Outcome VolumesInUse(const Scope& scope, const std::string& content, const std::
                           scope.cluster.name, content, keeping));
 }
 
-// Is done if no server belongs to a cluster, and all of them say so.
 Outcome CheckServersAreEmpty(const Scope& scope, const std::string& content,
                              const std::string& keeping = "") {
-  for (const kube::Object& claim : scope.ObjectsOf(kube::kVolumeClaim, scope.roster.chosen)) {
-    // No server starts on such a claim, so none can say that it has data.
-    if (IsAbandoned(*claim)) {
-      return VolumesInUse(scope, content, keeping);
-    }
-  }
-  Outcome worst;
-  for (const Server& server : scope.servers) {
-    if (server.status && !server.status->cluster_id().empty())
-      return VolumesInUse(scope, content, keeping);
-    if (server.status || !scope.IsCore(server.gid)) continue;
-    KeepWorse(Wait("WaitingForPods", fmt::format("{} does not answer yet", server.pod),
-                   OnPod(server.pod)),
-              &worst);
-  }
-  return worst;
+  return AwaitEmptyServers(scope, VolumesInUse(scope, content, keeping));
 }
 
 // A name may be used again, so a new KDBCluster also compares the ids if the KDBBackup exists. A

@@ -22,6 +22,7 @@ constexpr ClaimRule kClaimRules[] = {
     {.reason = ClaimReason::kSurplus, .keeps_lost_writes = true},
     {.reason = ClaimReason::kNeverBound, .asks_api_server = true, .must_be_empty = true},
     {.reason = ClaimReason::kGroupRetired, .keeps_lost_writes = true},
+    {.reason = ClaimReason::kScratch, .asks_api_server = true},
     {.reason = ClaimReason::kClusterDeleted},
 };
 

@@ -22,8 +22,9 @@ ClaimFate FateAfter(const kube::Json& change, bool is_seen, ClaimReason reason) 
   FakeServers servers;
   FakeDatabase database(servers);
   Memory memory;
-  Scope scope{cluster, cluster.pod_tls, cluster.image, cluster, api,
-              store,   database,        memory,        {},      0};
+  Scope scope{cluster, cluster.pod_tls, cluster.image, cluster, cluster.stands_by,
+              api,     store,           database,      memory,  {},
+              0};
   const ClaimFate fate = DeleteClaim(scope, is_seen ? after : before, reason).value();
   const auto left = api.Get(kube::kVolumeClaim, "shop", "data");
   EXPECT_EQ(!left.ok() || kube::IsDeleting(*left), fate == ClaimFate::kDeleted);
@@ -36,7 +37,8 @@ kube::Json LostWrites() {
 
 TEST(ClaimDeletionTest, EveryReasonDeletesAClaimWithoutData) {
   using enum ClaimReason;
-  for (const auto reason : {kReplaced, kSurplus, kNeverBound, kGroupRetired, kClusterDeleted}) {
+  for (const auto reason :
+       {kReplaced, kSurplus, kNeverBound, kGroupRetired, kScratch, kClusterDeleted}) {
     EXPECT_EQ(FateAfter(kube::Json::object(), true, reason), ClaimFate::kDeleted);
   }
 }

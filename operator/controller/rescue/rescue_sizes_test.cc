@@ -2,7 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "operator/controller/rescue_fixture_test.h"
+#include "operator/controller/rescue/rescue_fixture_test.h"
 
 namespace kdb::controller {
 namespace {

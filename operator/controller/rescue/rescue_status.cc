@@ -1,4 +1,4 @@
-#include "operator/controller/rescue_status.h"
+#include "operator/controller/rescue/rescue_status.h"
 
 #include <fmt/format.h>
 

@@ -1,0 +1,7 @@
+# a cluster cannot succeed itself
+apiVersion: kdb.eraft.io/v1alpha1
+kind: KDBCluster
+metadata: {name: refused}
+spec:
+  image: eraftkdb/eraftkdb:0.10.0
+  demote: {clusterID: a, successor: a}

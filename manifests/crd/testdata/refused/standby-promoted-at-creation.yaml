@@ -1,0 +1,7 @@
+# a new cluster cannot be promoted
+apiVersion: kdb.eraft.io/v1alpha1
+kind: KDBCluster
+metadata: {name: refused}
+spec:
+  image: eraftkdb/eraftkdb:0.10.0
+  standby: {store: {url: s3://a}, promote: {mode: Forced, clusterID: a}}
