@@ -199,7 +199,7 @@ standby:
   # promote: {mode: Planned, clusterID: ID}    # add it later, with this standby's own ID; or Forced, or Drill
   # anyArchitecture: true                      # replay on a different CPU architecture
   # The replayer's volume, for twice the data. An empty size: shards.storage.size times shards.count.
-  scratch: {size: "", storageClassName: ""}
+  scratch: {size: "", className: ""}
   resources: {}
   podTemplate: {labels: {}, annotations: {}, spec: {}}
 

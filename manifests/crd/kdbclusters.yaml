@@ -1064,7 +1064,7 @@ spec:
                           maxLength: 32
                           default: ""
                           x-kubernetes-validations: *optionalSize
-                        storageClassName:
+                        className:
                           description: StorageClass of a new volume. Empty means the default class.
                           type: string
                           maxLength: 253

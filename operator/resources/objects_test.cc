@@ -53,7 +53,7 @@ const std::map<std::string, Cluster>& Clusters() {
          "image": "eraftkdb/eraftkdb:0.10.0", "meta": {"replicas": 1},
          "shards": {"count": 2, "replicas": 1},
          "standby": {"store": {"url": "s3://replica/shop", "credentialsSecretName": "s3"},
-                     "clusterID": "west", "scratch": {"storageClassName": "fast"},
+                     "clusterID": "west", "scratch": {"className": "fast"},
                      "fenceStore": {"url": "s3://original/shop", "region": "eu-west-1"},
                      "promote": {"mode": "Drill", "clusterID": "east"}}})")}};
   return kClusters;

@@ -3,5 +3,5 @@ kind: KDBCluster
 metadata: {name: standby}
 spec:
   image: eraftkdb/eraftkdb:0.10.0
-  standby: {store: {url: s3://a}, fenceStore: {url: s3://b}, scratch: {size: 200Gi, storageClassName: fast}}
+  standby: {store: {url: s3://a}, fenceStore: {url: s3://b}, scratch: {size: 200Gi, className: fast}}
   paused: true
