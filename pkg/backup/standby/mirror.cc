@@ -119,8 +119,9 @@ absl::Status Mirror::Restore(const Point& point, const GroupPoint& group,
   options.dir = parts_.volume.TempPath("download");
   KDB_ASSIGN_OR_RETURN(const auto state,
                        ReplayedGroup::Replay(parts_.repository, point, group, options));
-  KDB_ASSIGN_OR_RETURN(*copy.mutable_checkpoint(), parts_.volume.NewCheckpoint(copy.gid()));
-  return state->engine().Checkpoint(parts_.volume.CheckpointPath(copy.checkpoint()));
+  KDB_ASSIGN_OR_RETURN(*copy.mutable_checkpoint(),
+                       parts_.volume.NewCheckpoint(copy.gid(), state->engine()));
+  return absl::OkStatus();
 }
 
 absl::Status Mirror::FetchLog(const GroupPoint& group, backuppb::StandbyCopy& copy) {
@@ -211,10 +212,8 @@ absl::Status Mirror::CheckpointCopies() {
   for (backuppb::StandbyCopy& copy : *state.mutable_copies()) {
     if (copy.log().empty()) continue;
     copy.clear_log();
-    KDB_ASSIGN_OR_RETURN(*copy.mutable_checkpoint(), parts_.volume.NewCheckpoint(copy.gid()));
-    KDB_RETURN_IF_ERROR(copies_.at(copy.gid())
-                            ->engine()
-                            .Checkpoint(parts_.volume.CheckpointPath(copy.checkpoint())));
+    KDB_ASSIGN_OR_RETURN(*copy.mutable_checkpoint(),
+                         parts_.volume.NewCheckpoint(copy.gid(), copies_.at(copy.gid())->engine()));
   }
   KDB_RETURN_IF_ERROR(parts_.volume.Save(std::move(state)));
   return parts_.volume.DeleteUnused();

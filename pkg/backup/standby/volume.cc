@@ -82,11 +82,17 @@ absl::Status StandbyVolume::ClearTemp() {
   return CreateDirs(fs_, dir_ + "/temp");
 }
 
-// Two names take turns, because an engine remembers the name of each of its checkpoints.
-absl::StatusOr<std::string> StandbyVolume::NewCheckpoint(uint64_t gid) {
+// An engine reclaims no space while a checkpoint is where it was made, and a copy always has a
+// checkpoint. So this one moves. It keeps the replaced tables only until the next one is made.
+absl::StatusOr<std::string> StandbyVolume::NewCheckpoint(uint64_t gid, storage::Engine& engine) {
   std::string name = fmt::format("{}-a", gid);
   if (NamesCheckpoint(name)) name = fmt::format("{}-b", gid);
+  const std::string made_at = CheckpointPath(fmt::format("{}-new", gid));
   KDB_RETURN_IF_ERROR(RemoveTree(fs_, CheckpointPath(name)));
+  KDB_RETURN_IF_ERROR(RemoveTree(fs_, made_at));
+  KDB_RETURN_IF_ERROR(engine.Checkpoint(made_at));
+  KDB_RETURN_IF_ERROR(fs_.Rename(made_at, CheckpointPath(name)));
+  KDB_RETURN_IF_ERROR(fs_.SyncDir(dir_ + "/checkpoints"));
   return name;
 }
 

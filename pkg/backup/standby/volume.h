@@ -10,6 +10,7 @@
 #include "absl/status/statusor.h"
 #include "pkg/backup/repository.h"
 #include "pkg/env/file_system.h"
+#include "pkg/storage/engine.h"
 #include "proto/standby.pb.h"
 
 namespace kdb::backup {
@@ -34,8 +35,8 @@ class StandbyVolume {
   // Deletes everything but the lock.
   absl::Status Clear();
 
-  // Returns the name of a checkpoint that does not exist, and that the state does not name.
-  absl::StatusOr<std::string> NewCheckpoint(uint64_t gid);
+  // Makes a durable checkpoint, and returns its name. The state does not have that name.
+  absl::StatusOr<std::string> NewCheckpoint(uint64_t gid, storage::Engine& engine);
   std::string CheckpointPath(const std::string& name) const;
   // These two are for files that a restart does not need.
   std::string TempPath(const std::string& name) const { return dir_ + "/temp/" + name; }
