@@ -21,6 +21,7 @@ constexpr std::chrono::seconds kLongestTimer{1};
 constexpr std::chrono::milliseconds kPauseAfterTimeout{100};
 // Tries fail at once then, and each may cost the client's other groups a log entry.
 constexpr std::chrono::milliseconds kPauseDuringRescue{500};
+constexpr std::chrono::milliseconds kEndNoticeEvery{100};
 
 Clock::Duration DeadlineOf(const Request& request, const Clock& clock) {
   const std::chrono::milliseconds timeout{request.timeout_ms()};
@@ -38,7 +39,8 @@ Waiters::Waiters(const Parts& parts)
       put_backs_(parts.shards, parts.executor, parts.clock, parts.metrics, parts.logger),
       queues_(parts.uplink, parts.receiver, parts.proxy),
       tries_({parts.shards, parts.submit_transaction}, parts.clock, queues_,
-             [this](TryRef attempt) { return ReplyTo(std::move(attempt)); }) {}
+             [this](TryRef attempt) { return ReplyTo(std::move(attempt)); }),
+      notice_(parts.uplink, parts.receiver) {}
 
 void Waiters::Stop() {
   put_backs_.Stop();
@@ -60,6 +62,7 @@ void Waiters::Block(uint64_t client, RequestRef request, Done done) {
                             kMaxAwaitedKeys),
                 clock_.Monotonic());
   }
+  notice_.Cover(request);
   Waiter& waiter = waiters_[client];
   waiter.client = client;
   waiter.count = request->count();
@@ -166,6 +169,13 @@ void Waiters::SetDemoted(bool demoted) {
   std::ranges::sort(clients);
   for (const uint64_t client : clients) EndLocked(client, Ending::kDemoted);
   SettleLocked();
+  EndNoticeLocked();
+}
+
+void Waiters::EndNoticeLocked() {
+  if (!demoted_ || notice_.TryToEnd()) return;
+  auto again = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) { EndNoticeLocked(); };
+  executor_.PostAfter(kEndNoticeEvery, Guarded(again));
 }
 
 // Null says that the keys were empty. So it needs a try that found them so, and none in doubt.

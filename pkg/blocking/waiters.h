@@ -15,6 +15,7 @@
 #include "pkg/base/executor.h"
 #include "pkg/base/mutex.h"
 #include "pkg/blocking/census.h"
+#include "pkg/blocking/put_back_notice.h"
 #include "pkg/blocking/put_backs.h"
 #include "pkg/blocking/queues.h"
 #include "pkg/blocking/request.h"
@@ -73,7 +74,7 @@ class Waiters final : public pubsub::Receiver {
   // A client whose try takes an element still gets that element.
   void Drain(Clock::Duration until);
   // While the cluster is demoted, all clients get that error. A client whose try takes an element
-  // still gets that element.
+  // still gets that element. The groups close once the put-backs have ended.
   void SetDemoted(bool demoted);
   // Drops all clients and put-backs, and uses neither the shards nor the uplink from now on.
   void Stop();
@@ -91,6 +92,8 @@ class Waiters final : public pubsub::Receiver {
   // Lets the queues decide, and sets the timer. It ends every event on the executor.
   void SettleLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void OnTimeLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  // Tries until the notice or the demotion has ended.
+  void EndNoticeLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   void EnterLocked(Waiter& waiter) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   // Lets a client try at its poll interval, for as long as it waits with this request.
@@ -115,6 +118,7 @@ class Waiters final : public pubsub::Receiver {
   Mutex mu_;
   Queues queues_ ABSL_GUARDED_BY(mu_);
   Tries tries_ ABSL_GUARDED_BY(mu_);
+  PutBackNotice notice_ ABSL_GUARDED_BY(mu_);
   std::unordered_map<uint64_t, Waiter> waiters_ ABSL_GUARDED_BY(mu_);  // by client
   size_t places_ ABSL_GUARDED_BY(mu_) = 0;
   std::set<std::pair<Clock::Duration, uint64_t>> deadlines_ ABSL_GUARDED_BY(mu_);  // and clients

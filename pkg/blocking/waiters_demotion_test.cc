@@ -31,6 +31,30 @@ TEST_F(WaitersTest, ATryUnderWayKeepsItsElementInADemotion) {
   EXPECT_EQ(replies_[3], redis::kDemotedReply);
 }
 
+TEST_F(WaitersTest, TheLeadersExpectPutBacksUntilTheLastOneOfADemotionHasEnded) {
+  EXPECT_EQ(notices_, 0);
+  Block(1, "blpop q 0");
+  EXPECT_EQ(notices_, 1);
+  waiters_.Cancel(1);
+  waiters_.SetDemoted(true);
+  for (const char* reply : {kJob, ":1\r\n"}) {  // to the pop, and to its put-back
+    Pass(std::chrono::seconds(3));
+    EXPECT_EQ(notices_, 1);
+    Answer(reply);
+  }
+  Pass(std::chrono::seconds(1));
+  EXPECT_EQ(notices_, 0);
+  waiters_.SetDemoted(false);
+  Block(2, "blpop q 0");
+  EXPECT_EQ(notices_, 1);
+}
+
+TEST_F(WaitersTest, ASleeperDoesNotDelayADemotion) {
+  Sleep(1, "blpop q 0");
+  waiters_.SetDemoted(true);
+  EXPECT_EQ(notices_, 0);
+}
+
 TEST_F(WaitersTest, TheErrorOfADemotedGroupIsPassedOn) {
   Sleep(1, "blpop q 0");
   shows_probes_ = true;

@@ -9,6 +9,7 @@
 #include <sstream>
 
 #include "pkg/blocking/waiters.h"
+#include "pkg/pubsub/awaited_names.h"
 #include "pkg/redis/databases.h"
 #include "pkg/redis/stream_read.h"
 #include "pkg/redis/table/internal_commands.h"
@@ -112,6 +113,7 @@ class WaitersTest : public ::testing::Test, Shards, pubsub::Uplink {
   std::vector<pubsub::Ticket> tickets_;
   bool shows_probes_ = false;  // false: each probe fails at once, so that its pop is sent
   int interests_ = 0;          // in keys
+  int notices_ = 0;            // of put-backs
   int reports_ = 0;            // messages to other proxies
   std::map<uint64_t, std::string> replies_;
   std::ostringstream log_;
@@ -141,7 +143,8 @@ class WaitersTest : public ::testing::Test, Shards, pubsub::Uplink {
   uint64_t OwnerOf(shard::Slot slot) const override { return slot == shard::SlotOf("far") ? 2 : 1; }
   void Subscribe(const pubsub::Ticket& ticket, pubsub::Changes changes) override {
     for (const pubsub::Change& change : *changes) {
-      if (change.name != kReportsSignal) interests_ += change.more ? 1 : -1;
+      if (change.name == kReportsSignal) continue;
+      (change.name == pubsub::kPutBacksSignal ? notices_ : interests_) += change.more ? 1 : -1;
     }
     if (ticket.client != 0) tickets_.push_back(ticket);
   }

@@ -6,6 +6,12 @@
 namespace kdb::pubsub {
 
 void AwaitedNames::Set(FeedId feed, const std::string& name, bool awaits) {
+  if (name == kPutBacksSignal) {
+    MutexLock lock(mu_);
+    putting_back_.erase(feed);
+    if (awaits) putting_back_.insert(feed);
+    return;
+  }
   if (name.size() != sizeof(uint64_t)) return;
   MutexLock lock(mu_);
   Feeds& feeds = feeds_[name];
@@ -23,6 +29,7 @@ void AwaitedNames::Drop(FeedId feed) {
     return feeds.empty();
   });
   ignored_until_.erase(feed);
+  putting_back_.erase(feed);
   empty_ = feeds_.empty();
 }
 
@@ -41,6 +48,11 @@ void AwaitedNames::IgnoreFeedsOf(const std::string& name, Clock::Duration until)
   const auto named = feeds_.find(name);
   if (named == feeds_.end()) return;
   for (const FeedId feed : named->second) ignored_until_[feed] = until;
+}
+
+bool AwaitedNames::ExpectsPutBacks() const {
+  MutexLock lock(mu_);
+  return !putting_back_.empty();
 }
 
 }  // namespace kdb::pubsub

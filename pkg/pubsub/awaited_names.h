@@ -4,20 +4,25 @@
 
 #include <atomic>
 #include <string>
+#include <string_view>
 
 #include "absl/container/flat_hash_map.h"
+#include "absl/container/flat_hash_set.h"
 #include "absl/container/inlined_vector.h"
 #include "pkg/base/clock.h"
 #include "pkg/base/mutex.h"
 
 namespace kdb::pubsub {
 
+// A proxy takes this signal while it may have to put popped elements back. Nobody sends it.
+inline constexpr std::string_view kPutBacksSignal = "may put back";
+
 // Thread-safe.
 class AwaitedNames {
  public:
   using FeedId = const void*;
 
-  // It ignores signals that are not those of keys.
+  // It ignores signals that are not those of keys, except kPutBacksSignal.
   void Set(FeedId feed, const std::string& name, bool awaits);
   void Drop(FeedId feed);
 
@@ -26,6 +31,8 @@ class AwaitedNames {
   bool Has(const std::string& name, Clock::Duration now) const;
   // Ignores all names of the feeds that take this signal.
   void IgnoreFeedsOf(const std::string& name, Clock::Duration until);
+  // Whether a feed takes kPutBacksSignal.
+  bool ExpectsPutBacks() const;
 
  private:
   using Feeds = absl::InlinedVector<FeedId, 2>;
@@ -33,6 +40,7 @@ class AwaitedNames {
   mutable Mutex mu_;
   absl::flat_hash_map<std::string, Feeds> feeds_ ABSL_GUARDED_BY(mu_);  // by name
   absl::flat_hash_map<FeedId, Clock::Duration> ignored_until_ ABSL_GUARDED_BY(mu_);
+  absl::flat_hash_set<FeedId> putting_back_ ABSL_GUARDED_BY(mu_);
   std::atomic<bool> empty_ = true;  // changes under mu_
 };
 

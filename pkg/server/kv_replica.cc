@@ -176,7 +176,8 @@ RoleKeeper::Parts KvReplica::ForRole() {
   auto group = [this] {
     const raft::Term term = SettledTerm();
     const kv::ShardStats stats = state_->stats();
-    return RoleKeeper::Group{term, stats.apply_level, stats.role};
+    const bool put_backs = options_.awaited != nullptr && options_.awaited->ExpectsPutBacks();
+    return RoleKeeper::Group{term, stats.apply_level, stats.role, put_backs};
   };
   auto propose = [this](const kv::Role& role, std::function<void(bool)> done) {
     proposer_.Propose(

@@ -16,10 +16,6 @@ void RoleKeeper::Follow(const catalog::Catalog& catalog) {
 }
 
 void RoleKeeper::Look() {
-  {
-    MutexLock lock(mu_);
-    if (demotion_ == 0 && reopened_ == 0) return;
-  }
   const Group group = parts_.group();
   if (group.leads_in == 0 || group.level < kStandbyLevel) return;
   std::optional<kv::Role> due;
@@ -28,26 +24,31 @@ void RoleKeeper::Look() {
     due = DueLocked(group);
     if (!due || std::exchange(proposing_, true)) return;
   }
+  if (due->phase == kv::Role::Phase::kClosed && group.expects_put_backs) {
+    parts_.logger->warn("the group closes after {} s, although a proxy may still put elements back",
+                        kLongestDrain.count());
+  }
   parts_.propose(*due, [this, role = *due](bool applied) { OnProposed(role, applied); });
 }
 
-// Only an undo that is newer than the group's demotion reopens it. A meta that was recovered from
-// an old catalog has none.
+// Only an undo that is newer than the group's demotion reopens it. A drain ends even if the catalog
+// lacks its demotion, because a recovery of meta sees only groups that have closed.
 std::optional<kv::Role> RoleKeeper::DueLocked(const Group& group) {
   using Phase = kv::Role::Phase;
-  if (demotion_ == 0) {
-    if (!group.role.demoted() || reopened_ <= group.role.index) return std::nullopt;
+  if (demotion_ == 0 && group.role.demoted() && reopened_ > group.role.index) {
     return kv::Role{reopened_, Phase::kOpen};
   }
   const kv::Role draining{demotion_, Phase::kDraining};
-  if (group.role < draining) return draining;
-  if (group.role != draining) return std::nullopt;
+  if (demotion_ != 0 && group.role < draining) return draining;
+  if (group.role.phase != Phase::kDraining) return std::nullopt;
   const Clock::Duration now = parts_.clock.Monotonic();
-  if (drain_.term != group.leads_in || drain_.index != demotion_) {
-    drain_ = {group.leads_in, demotion_, now};
+  if (drain_.term != group.leads_in || drain_.index != group.role.index) {
+    drain_ = {group.leads_in, group.role.index, now};
   }
-  if (now - drain_.since < kDrainFor) return std::nullopt;
-  return kv::Role{demotion_, Phase::kClosed};
+  if (now - drain_.since < (group.expects_put_backs ? kLongestDrain : kDrainFor)) {
+    return std::nullopt;
+  }
+  return kv::Role{group.role.index, Phase::kClosed};
 }
 
 void RoleKeeper::OnProposed(const kv::Role& role, bool applied) {

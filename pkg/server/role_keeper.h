@@ -22,11 +22,15 @@ class RoleKeeper {
  public:
   // In this time, proxies put back the elements that they popped for clients that have left.
   static constexpr std::chrono::seconds kDrainFor{2};
+  // The drain goes on while a proxy may put more back, but a stalled proxy cannot prevent its end.
+  // This outlasts the default deadline of a pop.
+  static constexpr std::chrono::seconds kLongestDrain{15};
 
   struct Group {
     raft::Term leads_in = 0;  // 0: this member does not lead, or has not applied the earlier terms
     uint32_t level = 0;
     kv::Role role = {};
+    bool expects_put_backs = false;  // a connected proxy has not ended its notice
   };
   struct Parts {
     const Clock& clock;

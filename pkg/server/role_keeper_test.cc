@@ -7,6 +7,7 @@
 
 #include "pkg/base/apply_levels.h"
 #include "pkg/kv/loans/ledger.h"
+#include "pkg/pubsub/awaited_names.h"
 #include "pkg/server/group_mark.h"
 #include "pkg/storage/overlay.h"
 #include "pkg/testing/engine/memory_engine.h"
@@ -59,6 +60,42 @@ TEST_F(RoleKeeperTest, DrainsAtOnceAndClosesLater) {
   Answer(true);
   Pass(RoleKeeper::kDrainFor);
   EXPECT_THAT(proposed_, ::testing::ElementsAre(kDrainsFor5, kClosedFor5));
+}
+
+TEST_F(RoleKeeperTest, DrainsUntilNoProxyMayPutBack) {
+  pubsub::AwaitedNames names;
+  const std::string signal(pubsub::kPutBacksSignal);
+  names.Set(&names, signal, true);
+  names.Set(this, signal, true);
+  EXPECT_TRUE(names.empty());  // so that no op is examined for it
+  auto pass = [&] {
+    group_.expects_put_backs = names.ExpectsPutBacks();
+    Pass(RoleKeeper::kDrainFor);
+  };
+  group_.role = kDrainsFor5;
+  Publish(5, 5);
+  pass();
+  names.Set(&names, signal, false);
+  pass();
+  EXPECT_THAT(proposed_, ::testing::IsEmpty());
+  names.Drop(this);
+  pass();
+  EXPECT_THAT(proposed_, ::testing::ElementsAre(kClosedFor5));
+}
+
+TEST_F(RoleKeeperTest, AStalledProxyDelaysTheClosingOnlyForAWhile) {
+  group_.role = kDrainsFor5;
+  group_.expects_put_backs = true;
+  Publish(5, 5);
+  Pass(RoleKeeper::kLongestDrain);
+  EXPECT_THAT(proposed_, ::testing::ElementsAre(kClosedFor5));
+}
+
+TEST_F(RoleKeeperTest, ADrainEndsEvenIfTheCatalogLacksItsDemotion) {
+  group_.role = kDrainsFor5;
+  Publish(4, 0);
+  Pass(RoleKeeper::kDrainFor);
+  EXPECT_THAT(proposed_, ::testing::ElementsAre(kClosedFor5));
 }
 
 TEST_F(RoleKeeperTest, RepeatsAProposalThatHasFailed) {
