@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "pkg/base/status.h"
+#include "pkg/shard/cluster_role.h"
 #include "pkg/shard/goal.h"
 #include "pkg/shard/rescues.h"
 #include "pkg/shard/slot_table.h"
@@ -195,6 +196,32 @@ catalog::Catalog WithAbandoned(catalog::Catalog catalog, const std::set<uint64_t
   return catalog;
 }
 
+uint64_t NewestClosing(const FactsByGroup& groups) {
+  uint64_t index = 0;
+  for (const auto& [gid, facts] : groups) index = std::max(index, facts.mark.closed_for());
+  return index;
+}
+
+// The groups know a demotion's index, but not its successor. A group that is not closed may have
+// logged an undo that the catalog lacks. It would ignore the old index, so the demotion gets
+// `new_index`, and needs a new final point.
+void RecoverDemotion(const FactsByGroup& groups, uint64_t new_index, catalog::Catalog& catalog) {
+  const uint64_t closed_for = NewestClosing(groups);
+  if (closed_for > std::max(catalog.demotion().index(), catalog.reopened())) {
+    catalog.clear_demotion();
+    catalog.mutable_demotion()->set_index(closed_for);
+    catalog.set_apply_level(std::max(catalog.apply_level(), shard::kRoleLevel));
+  }
+  if (!catalog.has_demotion()) return;
+  catalog.set_plan_due(false);
+  const bool all_closed = std::ranges::all_of(groups, [&](const auto& group) {
+    return group.second.mark.closed_for() == catalog.demotion().index();
+  });
+  if (all_closed) return;
+  catalog.mutable_demotion()->set_index(new_index);
+  catalog.mutable_demotion()->clear_final_ms();
+}
+
 }  // namespace
 
 absl::StatusOr<recoverypb::RecoverRequest> PlanRecovery(const catalog::Catalog& cached,
@@ -206,7 +233,7 @@ absl::StatusOr<recoverypb::RecoverRequest> PlanRecovery(const catalog::Catalog& 
   });
   std::array<shard::SlotOwner, shard::kSlots> owners{};
   MovesByName moves;
-  uint64_t highest = cached.version();
+  uint64_t highest = std::max(cached.version(), NewestClosing(groups));
   for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
     KDB_ASSIGN_OR_RETURN(const SlotPlace place, PlaceOf(slot, *table, groups));
     owners[slot] = place.owner;
@@ -224,6 +251,7 @@ absl::StatusOr<recoverypb::RecoverRequest> PlanRecovery(const catalog::Catalog& 
   catalog.clear_moves();
   for (const auto& [_, move] : moves) *catalog.add_moves() = move;
   if (!moves.empty() && WasRebalancing(*table)) catalog.set_plan_due(true);
+  RecoverDemotion(groups, plan.index_base() - 1, catalog);
   return plan;
 }
 

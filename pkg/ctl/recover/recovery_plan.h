@@ -35,6 +35,8 @@ using FactsByGroup = std::map<uint64_t, GroupFacts>;
 // and moves that `cached` has, unless a live group holds a slot at a newer epoch. Their own answers
 // do not count. Rescues are kept.
 //
+// The cluster is demoted if `cached` says so, or if a group has closed for a newer demotion.
+//
 // UNAVAILABLE: a group that may hold a slot is missing. FAILED_PRECONDITION: the groups contradict
 // each other or the catalog.
 absl::StatusOr<recoverypb::RecoverRequest> PlanRecovery(const catalog::Catalog& cached,

@@ -102,6 +102,34 @@ TEST_F(RecoveryPlanTest, NewNumbersAreFarAboveVersionsAndEpochs) {
   EXPECT_EQ(Plan().index_base(), 3 * kIndexBaseStep);
 }
 
+TEST_F(RecoveryPlanTest, ClosedGroupsBringBackADemotionThatIsNewerThanTheCatalog) {
+  Has(1, 0, 1023, Claim::HELD, 1);
+  for (auto& [gid, facts] : groups_) facts.mark.set_closed_for(60);
+  cached_.set_plan_due(true);
+  EXPECT_EQ(Plan().catalog().demotion().ShortDebugString(), "index: 60");
+  EXPECT_EQ(Plan().catalog().apply_level(), 8);
+  EXPECT_FALSE(Plan().catalog().plan_due());
+  EXPECT_THAT(DescribeRecovery(Plan(), {}, groups_, {}, Output::kText),
+              ::testing::HasSubstr("the cluster stays demoted"));
+  cached_.mutable_demotion()->set_index(45);
+  cached_.mutable_demotion()->set_successor("of an earlier switchover");
+  EXPECT_EQ(Plan().catalog().demotion().ShortDebugString(), "index: 60");
+  cached_.clear_demotion();
+  cached_.set_reopened(61);
+  EXPECT_FALSE(Plan().catalog().has_demotion());
+}
+
+TEST_F(RecoveryPlanTest, ADemotionBeginsAgainIfAGroupMayHaveReopened) {
+  Has(1, 0, 1023, Claim::HELD, 1);
+  cached_.mutable_demotion()->set_index(45);
+  cached_.mutable_demotion()->set_successor("c2");
+  cached_.mutable_demotion()->set_final_ms(1000);
+  groups_[1].mark.set_closed_for(45);
+  EXPECT_EQ(Plan().catalog().demotion().ShortDebugString(), "index: 999999999 successor: \"c2\"");
+  groups_[2].mark.set_closed_for(45);
+  EXPECT_EQ(Plan().catalog().demotion().DebugString(), cached_.demotion().DebugString());
+}
+
 TEST_F(RecoveryPlanTest, AMoveKeepsTheSlotsThatItsTargetDoesNotHold) {
   Moving(29);
   Has(1, 0, 19, Claim::MOVED, 40, 2);

@@ -34,6 +34,11 @@ std::vector<std::string> RecoveryNotes(const catalog::Catalog& catalog,
                                        const FactsByGroup& groups,
                                        const std::map<uint64_t, std::set<std::string>>& answered) {
   std::vector<std::string> notes;
+  if (catalog.has_demotion()) {
+    notes.emplace_back(
+        "the cluster stays demoted. If no other cluster has taken over, kdbctl demote --undo "
+        "reopens it");
+  }
   for (const catalog::Move& move : catalog.moves()) {
     notes.push_back(fmt::format(
         "slot migration {} from group {} to group {} is cancelled with {} slots left; {}",
