@@ -39,8 +39,13 @@ absl::StatusOr<bool> Demote(const RoleStep::Demote& step, uint64_t index,
   }
   if (step.fenced() && std::ranges::binary_search(catalog.voided(), step.successor())) return false;
   if (catalog.has_demotion()) {
-    if (step.fenced() || step.successor() == catalog.demotion().successor()) return false;
     const std::string& successor = catalog.demotion().successor();
+    // The switchover has become a failover, so an undo must void this fence.
+    if (step.fenced() && step.successor() == successor && !catalog.demotion().fenced()) {
+      catalog.mutable_demotion()->set_fenced(true);
+      return true;
+    }
+    if (step.fenced() || step.successor() == successor) return false;
     return RoleRefusal(fmt::format("the cluster is already demoted {}: undo that demotion first",
                                    successor.empty() ? "without a successor" : "for " + successor));
   }

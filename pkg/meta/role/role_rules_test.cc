@@ -79,6 +79,17 @@ TEST_F(RoleRulesTest, ADemotedClusterKeepsItsSlotsGroupsAndUsers) {
   EXPECT_EQ(Proto(kAddUser) + Join(4), "");
 }
 
+TEST_F(RoleRulesTest, OneUndoSufficesAfterTheSuccessorWasPromotedByForce) {
+  constexpr char kFence[] = "role demote { successor: 'c2' fenced: true }";
+  ASSERT_EQ(Do("role demote { successor: 'c2' }"), "");
+  const uint64_t index = catalog().demotion().index();
+  ASSERT_EQ(Do(kFence), "");
+  EXPECT_EQ(catalog().demotion().index(), index);
+  ASSERT_EQ(Reopen(), "");
+  ASSERT_EQ(Do(kFence), "");
+  EXPECT_FALSE(catalog().has_demotion());
+}
+
 TEST_F(RoleRulesTest, ADemotedClusterCanBeRescued) {
   ASSERT_EQ(Join(1), "");
   ASSERT_EQ(Assign(), "");
