@@ -4,6 +4,7 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "pkg/backup/rounds_test.h"
@@ -55,22 +56,47 @@ class FakeStandby final : public StandbyCluster, public ImportTarget {
 
   absl::Status Send(uint64_t gid, const wire::Import& import) override {
     if (import.kind == wire::ImportKind::kBegin) begun += import.slots.size();
-    lead_of_answer_ms_ = import.clock ? 0 : lead_ms;
-    KDB_RETURN_IF_ERROR(groups.Send(gid, import));
+    const std::string argument = wire::EncodeImport(import);
+    if (import.kind == wire::ImportKind::kPut && std::exchange(delays_next_put, false)) {
+      delayed = {gid, argument};
+      return absl::AbortedError("killed");
+    }
+    KDB_RETURN_IF_ERROR(groups.before("Send"));
+    const std::string reply = Execute(gid, import.kind, argument).second;
+    if (!reply.starts_with("+OK ")) return absl::FailedPreconditionError(reply);
+    last_answer_ms_ = std::stoll(reply.substr(4));
     return groups.before("Answer");
   }
   absl::Status Drain() override { return absl::OkStatus(); }
-  int64_t LastAnswerMs() override { return groups.LastAnswerMs() + lead_of_answer_ms_; }
+  int64_t LastAnswerMs() override { return last_answer_ms_; }
+
+  // Logs an import as a leader with `calendar` does. Returns whether it was late, and its reply.
+  std::pair<bool, std::string> Execute(uint64_t gid, wire::ImportKind kind,
+                                       const std::string& argument, int64_t not_after_ms = 0) {
+    wire::Op op;
+    op.not_after_ms = not_after_ms;
+    op.commands.push_back({kind == wire::ImportKind::kOwn ? "kdb.own" : "kdb.import", argument});
+    wire::BatchBuilder batch;
+    batch.AddOp(op);
+    const uint64_t seq = ++groups.group(gid).seq;
+    std::string body = kv::EncodeBatchStamp({.right_from_ms = calendar.right_from_ms()});
+    body += batch.Finish({groups.group(gid).session, seq, seq});
+    const std::string reply = groups.Log(gid, kv::EntryKind::kStampedBatch, body);
+    const wire::Result result = wire::DecodeBatchReply(reply).value().results.at(0);
+    return {result.code == wire::ResultCode::kLate, std::string(result.reply)};
+  }
 
   // Its `before` also runs with "Answer" after a call has taken effect.
   FakeCluster groups;
-  size_t begun = 0;     // slots
-  int64_t lead_ms = 0;  // the groups answer as if their log time were this far ahead
+  size_t begun = 0;                          // slots
+  exec::LogCalendar calendar;                // of all leaders
+  bool delays_next_put = false;              // its call fails, and the op goes to `delayed`
+  std::pair<uint64_t, std::string> delayed;  // its group and its argument
 
  private:
   metalog::State meta_;
   uint64_t index_ = 10;
-  int64_t lead_of_answer_ms_ = 0;
+  int64_t last_answer_ms_ = 0;
 };
 
 class StandbyTest : public RoundsTest {

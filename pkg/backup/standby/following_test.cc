@@ -1,4 +1,4 @@
-// The replayer follows the archive through late objects, migrations, gaps, restarts and clocks.
+// The replayer follows the archive through late objects, migrations, gaps and restarts.
 #include "pkg/backup/standby/fixture_test.h"
 
 namespace kdb::backup {
@@ -148,23 +148,6 @@ TEST_F(StandbyTest, SendsTheChangesOfAKilledRun) {
   EXPECT_EQ(standby_.begun, shard::kSlots);
 }
 
-TEST_F(StandbyTest, SendsNothingWhileOpsOfAKilledRunCanArrive) {
-  BeginStandby();
-  Pass(3);
-  Replicate();
-  standby_.groups.before = [](std::string_view) { return absl::AbortedError("killed"); };
-  StepUntilIdle();
-  standby_.groups.before = [](std::string_view) { return absl::OkStatus(); };
-  StartReplayer();
-  Pass(9);
-  Replicate();
-  const size_t entries = standby_.groups.group(1).log.size();
-  StepUntilIdle();
-  EXPECT_EQ(standby_.groups.group(1).log.size(), entries);
-  Pass(3);
-  CatchUp();
-}
-
 TEST_F(StandbyTest, FillsAgainAfterTheVolumeIsLost) {
   BeginStandby();
   cluster_.Run("DEL k1");
@@ -292,25 +275,22 @@ TEST_F(StandbyTest, StopsAtANewerFeatureVersion) {
   EXPECT_THAT(Problem(), HasSubstr("feature version 99"));
 }
 
-TEST_F(StandbyTest, ImportsAgainOnceAfterTheClockOfAPrimaryGroupHasJumped) {
+// pkg/rocks reclaims no space while a checkpoint is in the directory that its engine was given.
+TEST_F(StandbyTest, KeepsNoCheckpointWhereItsEngineHasWrittenIt) {
+  std::set<std::string> written;
+  faults_.SetHook([&written](FsOp op, const std::string& path) {
+    if (op == FsOp::kWrite && path.starts_with("/standby/checkpoints/")) written.insert(path);
+    return absl::OkStatus();
+  });
   BeginStandby();
-  cluster_.group(1).lag_ms = -kHourMs;
-  for (int i = 0; i < 3; ++i) {
-    Write(1, "ahead");
-    Pass(3);
-    CatchUp();
+  Pass(3);
+  CatchUp();
+  faults_.SetHook(nullptr);
+  ASSERT_FALSE(written.empty());
+  for (const backuppb::StandbyCopy& copy : volume_->state().copies()) {
+    const std::string kept = volume_->CheckpointPath(copy.checkpoint());
+    EXPECT_THAT(written, ::testing::Each(::testing::Not(::testing::StartsWith(kept))));
   }
-  EXPECT_EQ(standby_.begun, shard::kSlots + shard::kSlots / 2);
-}
-
-TEST_F(StandbyTest, ImportsAgainOnceAfterItsOwnClocksHaveJumped) {
-  BeginStandby();
-  standby_.lead_ms = kHourMs;
-  for (int i = 0; i < 3; ++i) {
-    Pass(3);
-    CatchUp();
-  }
-  EXPECT_EQ(standby_.begun, 2 * shard::kSlots);
 }
 
 }  // namespace
