@@ -4,6 +4,7 @@ import concurrent.futures
 import json
 import re
 import shutil
+import signal
 import subprocess
 import threading
 
@@ -70,7 +71,7 @@ def await_serving(cluster, serving):
 
 
 def demote_under_load(test, cluster):
-    """Returns the writers by name."""
+    """Returns the writers by name, and the time that kdbctl names for a restore."""
     writers = {
         "near": Writer(cluster, 0, lambda _: ("INCR", "{near}counter")),
         "far": Writer(cluster, 1, lambda _: ("INCR", "{far}counter")),
@@ -88,17 +89,18 @@ def demote_under_load(test, cluster):
             expect("a writer ended before the demotion", [each.result() for each in running if each.done()], [])
             with subprocess.Popen(cluster.ctl_argv("demote", "--yes", "--timeout", "5m"), stdin=subprocess.DEVNULL, text=True,
                                   stdout=subprocess.PIPE, stderr=subprocess.PIPE, preexec_fn=die_with_parent) as demote:
-                waits = demote.stderr.readline()  # the demotion is logged, and the groups have yet to close
+                # The demotion is then logged, and the groups have yet to close.
+                waits = next((line for line in demote.stderr if "to hear from the archiver" not in line), "")
                 cluster.wait_restarted(cluster.kill([leader]))
                 output, errors = demote.communicate(timeout=instrumented.seconds(330))
-            expect(f"kdbctl demote: {waits}{output}{errors}", (demote.returncode, "kdb-backup restore" in output), (0, True))
+            expect(f"kdbctl demote: {waits}{output}{errors}", (demote.returncode, "kdb-backup restore --at" in output), (0, True))
             for each in running:
                 each.result(instrumented.seconds(60))
         finally:
             stop.set()
         expect("the blocked pop got -READONLY", is_readonly(idle.reply()), True)
     test.add(acknowledged=sum(len(writer.replies) for writer in writers.values()))
-    return writers
+    return writers, re.search(r"--at (\S+)", output)[1]
 
 
 def check_writes(client, writers):
@@ -127,6 +129,22 @@ def check_demoted(cluster):
     refused(cluster, "the cluster is demoted", "user", "set", "app", "on")
     refused(cluster, "is not a standby", "promote")
     cluster.ctl_until_done("demote")
+
+
+def stalled_proxy_delays_final_point(cluster):
+    """The proxy may hold an element whose client has left."""
+    for proxy in (0, 1):
+        with CheckingClient(cluster, proxy) as client:
+            client.run("BLPOP", "{near}none", 1)
+    stalled = [cluster.processes("proxy")[0]["name"]]
+    cluster.signal(stalled, signal.SIGSTOP)
+    try:
+        refused(cluster, "still waiting for the final recovery point", "demote", "--yes", "--timeout", "7s")
+    finally:
+        cluster.signal(stalled, signal.SIGCONT)
+    cluster.ctl_until_done("demote", timeout=120)
+    cluster.ctl_until_done("demote", "--undo", "--accept-two-primaries")
+    await_serving(cluster, True)
 
 
 def undo_asks_successor(cluster, other, other_id):
@@ -171,9 +189,9 @@ def demotion(test):
         with Archive(tool) as archive, EmptyServers(test, "restored", (1, 1, 1), cluster.certs) as target:
             archive.log_to(log)
             archive.catch_up()
-            writers = demote_under_load(test, cluster)
+            writers, final_point = demote_under_load(test, cluster)
             tool.env["KDB_TLS_DIR"] = str(cluster.certs / "admin")
-            restored_id = re.search(r"as cluster (\S+),", tool.run("restore", *target.flags))[1]
+            restored_id = re.search(r"as cluster (\S+),", tool.run("restore", "--at", final_point, *target.flags))[1]
             with target.client() as restored:
                 check_writes(restored, writers)
                 keys = keys_of(restored, [0])
@@ -184,6 +202,7 @@ def demotion(test):
             await_serving(cluster, True)
             with CheckingClient(cluster) as client:
                 expect_keys("the reopened cluster", keys_of(client, [0]), keys)
+            stalled_proxy_delays_final_point(cluster)
             undo_asks_successor(cluster, target, restored_id)
             fence(cluster, tool, archive, log)
             expect("gaps", archive.metric("archive_gaps_total"), 0)

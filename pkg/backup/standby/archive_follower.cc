@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "pkg/backup/final_marks.h"
 #include "pkg/backup/inventory.h"
 #include "pkg/backup/marks.h"
 #include "pkg/backup/stored_log.h"
@@ -42,9 +43,32 @@ absl::Status WentBackError(const Point& last) {
                   FormatTime(last.mark.time_ms())));
 }
 
+absl::Status StaysAtFinalError(const Point& last) {
+  return absl::NotFoundError(
+      fmt::format("the standby stays at the primary's final recovery point {}, which has all "
+                  "writes. The primary's groups have changed since, so later points may not",
+                  FormatTime(last.mark.time_ms())));
+}
+
 }  // namespace
 
 absl::StatusOr<NextPoint> ArchiveFollower::Start(int64_t time_ms, bool allow_stale) {
+  KDB_ASSIGN_OR_RETURN(NextPoint next, Find(time_ms, allow_stale));
+  if (time_ms != 0) return next;
+  return OrFirstFinal(std::move(next));
+}
+
+// Later final marks name the first one. Prune may have deleted it.
+absl::StatusOr<NextPoint> ArchiveFollower::OrFirstFinal(NextPoint next) {
+  const int64_t first_ms = next.point.mark.demotion().final_ms();
+  if (first_ms == 0) return next;
+  absl::StatusOr<NextPoint> first = Find(first_ms, /*allow_stale=*/false);
+  if (absl::IsNotFound(first.status())) return next;
+  if (first.ok() && !FallsShortOfFinal(first->point.mark, next.point.mark)) return next;
+  return first;
+}
+
+absl::StatusOr<NextPoint> ArchiveFollower::Find(int64_t time_ms, bool allow_stale) {
   KDB_ASSIGN_OR_RETURN(const Inventory inventory, ReadInventory(repository_));
   PointFinder finder(repository_, inventory);
   if (time_ms != 0) {
@@ -66,18 +90,25 @@ absl::StatusOr<NextPoint> ArchiveFollower::After(const Point& last, bool allow_s
   const int64_t last_ms = last.mark.time_ms();
   KDB_ASSIGN_OR_RETURN(std::vector<MarkSpan> spans,
                        repository_.ListMarks(list_from_ms_.value_or(last_ms - kLongestSpanMs)));
-  std::erase_if(spans, [last_ms](const MarkSpan& span) { return span.last_ms <= last_ms; });
-  list_from_ms_ = std::min(last_ms - kListedBeforeMs, spans.empty() ? last_ms : spans[0].first_ms);
-  std::erase_if(marks_, [last_ms](const auto& read) {
+  const int64_t seen_ms = std::max(last_ms, passed_over_ms_);
+  std::erase_if(spans, [seen_ms](const MarkSpan& span) { return span.last_ms <= seen_ms; });
+  list_from_ms_ = std::min(seen_ms - kListedBeforeMs, spans.empty() ? seen_ms : spans[0].first_ms);
+  std::erase_if(marks_, [seen_ms](const auto& read) {
     const auto& marks = read.second.marks();
-    return marks.empty() || marks.rbegin()->time_ms() <= last_ms;
+    return marks.empty() || marks.rbegin()->time_ms() <= seen_ms;
   });
   std::vector<MarkSpan> same_chain;
   std::ranges::copy_if(spans, std::back_inserter(same_chain), [&](const MarkSpan& span) {
     return span.chain_ms <= last_ms && (allow_stale || !span.stale);
   });
   absl::StatusOr<NextPoint> next = Continue(same_chain, last, allow_stale);
+  if (next.ok() && next->point.mark.demotion().index() != last.mark.demotion().index()) {
+    return OrFirstFinal(*std::move(next));
+  }
   if (!LacksObject(next.status())) return next;
+  if (passed_over_ms_ > last_ms && (spans.empty() || spans.back().last_ms <= passed_over_ms_)) {
+    return StaysAtFinalError(last);
+  }
   const auto gap = std::ranges::find_if(
       spans, [last_ms](const MarkSpan& span) { return span.chain_ms > last_ms; });
   if (gap != spans.end()) return AcrossGap(*gap, last, allow_stale);
@@ -89,7 +120,7 @@ absl::StatusOr<NextPoint> ArchiveFollower::After(const Point& last, bool allow_s
   }
   if (same_chain.empty()) return next;
   // Prune deletes marks with their log, so then the oldest mark that is left lies well ahead.
-  const bool pruned = same_chain.front().first_ms - last_ms > kListedBeforeMs;
+  const bool pruned = same_chain.front().first_ms - seen_ms > kListedBeforeMs;
   return pruned ? StartAgain(last, allow_stale, next.status())
                 : AroundMissing(last, allow_stale, next.status());
 }
@@ -130,8 +161,15 @@ absl::StatusOr<std::vector<ArchiveFollower::Candidate>> ArchiveFollower::Candida
     for (const backuppb::Mark& mark : (*marks)->marks()) {
       if (mark.time_ms() <= last.mark.time_ms() || is_beyond_step(mark.time_ms())) continue;
       if (!candidates.empty() && HasManyWrites(last.mark, mark)) return candidates;
+      if (FallsShortOfFinal(last.mark, mark)) {
+        if (candidates.empty()) passed_over_ms_ = std::max(passed_over_ms_, mark.time_ms());
+        continue;
+      }
       backuppb::Mark raised = WithStaleGroupsOf(last.mark, mark);
-      if (Precedes(last.mark, raised)) candidates.push_back({std::move(raised), span.timeline});
+      if (!Precedes(last.mark, raised)) continue;
+      candidates.push_back({std::move(raised), span.timeline});
+      // A step never passes the first final mark of a demotion.
+      if (mark.demotion().index() > last.mark.demotion().index()) return candidates;
     }
   }
   if (!candidates.empty()) return candidates;
@@ -218,6 +256,7 @@ absl::StatusOr<NextPoint> ArchiveFollower::StartAgain(const Point& last, bool al
   }
   KDB_ASSIGN_OR_RETURN(NextPoint next, Start(0, allow_stale));
   if (next.point.mark.time_ms() <= last.mark.time_ms()) return why;
+  if (FallsShortOfFinal(last.mark, next.point.mark)) return StaysAtFinalError(last);
   for (const backuppb::GroupMark& group : next.point.mark.groups()) {
     const backuppb::GroupMark* before = FindMark(last.mark, group.gid());
     if (before != nullptr && WentBack(*before, group)) return WentBackError(last);

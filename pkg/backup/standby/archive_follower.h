@@ -23,6 +23,7 @@ struct NextPoint {
   std::set<uint64_t> restored = {};
 };
 
+// It stays at a demotion's first final point while later points may lack writes of that one.
 // In normal running it reads no object twice, and lists only the newest ones. Not thread-safe.
 class ArchiveFollower {
  public:
@@ -55,6 +56,8 @@ class ArchiveFollower {
   // Listed segments, by group and timeline.
   using Logs = std::map<std::pair<uint64_t, uint64_t>, std::vector<LogSpan>>;
 
+  absl::StatusOr<NextPoint> Find(int64_t time_ms, bool allow_stale);
+  absl::StatusOr<NextPoint> OrFirstFinal(NextPoint next);
   absl::StatusOr<const backuppb::Marks*> MarksOf(const MarkSpan& span);
   absl::StatusOr<std::vector<Candidate>> CandidatesOf(const std::vector<MarkSpan>& spans,
                                                       const Point& last);
@@ -70,7 +73,8 @@ class ArchiveFollower {
   const Clock& clock_;
   std::map<std::string, backuppb::Marks> marks_;  // by name: those that end after the last point
   std::optional<int64_t> list_from_ms_;           // no object that begins earlier has a newer mark
-  int64_t stuck_at_ms_ = 0;  // an object was last missing after the point of this time
+  int64_t passed_over_ms_ = 0;  // of the newest mark that has fallen short of a final point
+  int64_t stuck_at_ms_ = 0;     // an object was last missing after the point of this time
   Clock::Duration stuck_since_{0};
 };
 

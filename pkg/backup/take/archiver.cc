@@ -361,8 +361,7 @@ absl::StatusOr<std::string> Archiver::WhyBackUp(std::optional<std::chrono::secon
     for (const auto& each : backups_) {
       if (each.second.mark.time_ms() >= backup.mark.time_ms()) std::tie(id, backup) = each;
     }
-    if (backup.mark.time_ms() < *chain_ms_ || !Precedes(chain_start_, backup.mark))
-      return "the archive needs a backup to start from";
+    if (!IsInChainLocked(backup.mark)) return "the archive needs a backup to start from";
     if (log_.bytes() - log_bytes_at_backup_ > std::max(backup.bytes, kLeastLogForBackup))
       return "the log has outgrown the last backup";
     newest = newest_mark_;

@@ -64,6 +64,8 @@ class Archiver {
   // Returns the time of a final mark of this demotion that the store can restore, or 0. That needs
   // a backup, which WhyBackUp must have seen. Thread-safe.
   int64_t FinalPointMs(uint64_t demotion);
+  // Whether WhyBackUp has seen a backup from which the log restores the coming marks. Thread-safe.
+  bool HasBaseBackup();
   // Now and then. Returns why a new backup is needed, or nothing. It returns nothing while a group
   // is silent or being rescued, because no backup can be taken then. A backup that is older than
   // `max_age` needs a successor, because prune always keeps the newest backup and its log.
@@ -101,6 +103,7 @@ class Archiver {
   absl::Status RefreshBackups();
   absl::StatusOr<bool> IsOfOtherHistory(const std::string& id, const backuppb::Mark& backup,
                                         const backuppb::Mark& newest, uint64_t timeline);
+  bool IsInChainLocked(const backuppb::Mark& backup) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void KeepOrderLocked(backuppb::Mark& mark) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void PublishLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 

@@ -5,6 +5,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "pkg/backup/final_marks.h"
 #include "pkg/backup/inventory.h"
 #include "pkg/backup/marks.h"
 #include "pkg/backup/take/archiver.h"
@@ -94,7 +95,13 @@ absl::Status Archiver::TakeMark() {
   });
   saw_all_groups_ = !IsStale(mark);
   previous_ = mark;
-  if (IsFinalMark(mark, catalog)) *mark.mutable_demotion() = catalog.demotion();
+  // A standby would take this mark for a sign of an undo. Only a rescue leaves no closed group.
+  const catalog::Demotion& demotion = catalog.demotion();
+  const bool had_final = demotion.final_ms() != 0 || requested_for_ == demotion.index();
+  if (catalog.has_demotion() && had_final && !HasClosedGroup(mark, demotion.index())) {
+    return absl::OkStatus();
+  }
+  if (IsFinalMark(mark, catalog)) *mark.mutable_demotion() = demotion;
   const uint64_t final_for = mark.demotion().index();
   Waiting waiting{std::move(mark), backuppb::Users()};
   *waiting.users->mutable_users() = catalog.users();
@@ -145,13 +152,24 @@ bool Archiver::HasWaitingMarks() {
 
 int64_t Archiver::FinalPointMs(uint64_t demotion) {
   MutexLock lock(mu_);
-  if (!chain_ms_ || stored_final_.demotion().index() != demotion) return 0;
+  if (stored_final_.demotion().index() != demotion) return 0;
   for (const auto& [id, backup] : backups_) {
-    const bool in_chain =
-        backup.mark.time_ms() >= *chain_ms_ && Precedes(chain_start_, backup.mark);
-    if (in_chain && Precedes(backup.mark, stored_final_)) return stored_final_.time_ms();
+    if (IsInChainLocked(backup.mark) && Precedes(backup.mark, stored_final_)) {
+      return stored_final_.time_ms();
+    }
   }
   return 0;
+}
+
+bool Archiver::HasBaseBackup() {
+  MutexLock lock(mu_);
+  bool has_base = false;
+  for (const auto& [id, backup] : backups_) has_base |= IsInChainLocked(backup.mark);
+  return has_base;
+}
+
+bool Archiver::IsInChainLocked(const backuppb::Mark& backup) const {
+  return chain_ms_ && backup.time_ms() >= *chain_ms_ && Precedes(chain_start_, backup);
 }
 
 void Archiver::TellOfClocks(const backuppb::Mark& mark) {

@@ -1,6 +1,7 @@
 #include "pkg/backup/take/demotion_watch.h"
 
 #include <algorithm>
+#include <utility>
 #include <vector>
 
 #include "pkg/backup/fence.h"
@@ -23,12 +24,15 @@ void DemotionWatch::Step() {
     Warn("tell meta of the final recovery point", NoteFinal(catalog.demotion()),
          notes_quiet_until_);
   }
-  if (!has_uploaded_.exchange(false) && now < next_look_) return;
+  // Without a backup, the clients of a demoted cluster would wait for one.
+  const bool restorable = uploads_work_ && parts_.archiver.HasBaseBackup();
+  const bool has_changed = std::exchange(was_restorable_, restorable) != restorable;
+  if (!has_uploaded_.exchange(false) && !has_changed && now < next_look_) return;
   next_look_ = now + kLookEvery;
-  if (!catalog.has_demotion()) {
+  if (!catalog.demotion().fenced()) {
     Warn("follow the fences of promoted standbys", FollowFences(catalog), fences_quiet_until_);
   }
-  if (uploads_work_) {
+  if (restorable) {
     Warn("tell meta that the archive runs", parts_.servers.ReportArchive(), reports_quiet_until_);
   }
 }
@@ -52,13 +56,15 @@ absl::Status DemotionWatch::FollowFences(const catalog::Catalog& catalog) {
     // An object of another name is no fence, and must not hide one.
     const absl::StatusOr<std::string> id = shard::ParseClusterId(name);
     if (!id.ok() || *id == catalog.cluster_id()) continue;
+    // Meta must know of the successor's fence, so that an undo voids it.
+    if (catalog.has_demotion() && *id != catalog.demotion().successor()) continue;
     if (std::ranges::binary_search(catalog.voided(), *id)) {
       if (!ignored_.insert(*id).second) continue;
       parts_.logger->warn("cluster {} was promoted, but kdbctl demote --undo has voided its fence",
                           *id);
       continue;
     }
-    parts_.logger->warn("cluster {} was promoted by force: demoting this cluster", *id);
+    parts_.logger->warn("cluster {} was promoted by force, so this cluster is demoted", *id);
     catalog::RoleStep step;
     step.mutable_demote()->set_successor(*id);
     step.mutable_demote()->set_fenced(true);

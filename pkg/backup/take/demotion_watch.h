@@ -1,5 +1,6 @@
-// The archiver's part in a demotion. It tells meta that the archive runs and when a final recovery
-// point is stored, and it demotes the cluster when a promoted standby has left a fence.
+// The archiver's part in a demotion. It tells meta that the archive runs and has a backup, and when
+// a final recovery point is stored. It demotes the cluster when a promoted standby has left a
+// fence.
 #pragma once
 
 #include <atomic>
@@ -44,6 +45,7 @@ class DemotionWatch {
   std::atomic<bool> uploads_work_ = false;
   std::atomic<bool> has_uploaded_ = false;  // since the last look
 
+  bool was_restorable_ = false;
   Clock::Duration next_look_{0};
   Clock::Duration next_note_{0};
   Clock::Duration notes_quiet_until_{0};

@@ -116,6 +116,8 @@ TEST_F(DemotionWatchTest, AFinalPointCountsOnlyAfterABackup) {
 }
 
 TEST_F(DemotionWatchTest, ItReportsOnlyWhileUploadsWorkAndFromItsLevelOn) {
+  Begin();
+  EXPECT_EQ(BackUpIfNeeded(), "");
   cluster_.catalog.set_apply_level(7);
   StepAfterUpload();
   EXPECT_EQ(cluster_.archive_reports, 0);
@@ -129,6 +131,49 @@ TEST_F(DemotionWatchTest, ItReportsOnlyWhileUploadsWorkAndFromItsLevelOn) {
   watch_.NoteUpload(false);
   watch_.Step();
   EXPECT_EQ(cluster_.archive_reports, 2);
+}
+
+TEST_F(DemotionWatchTest, ItReportsOnlyWhileTheLogHasABackupAndThenAtOnce) {
+  Pass(1);
+  StepAfterUpload();
+  EXPECT_EQ(cluster_.archive_reports, 0);
+  BackUp();
+  EXPECT_EQ(BackUpIfNeeded(), "");
+  watch_.Step();
+  EXPECT_EQ(cluster_.archive_reports, 1);
+  for (int i = 0; i < 3; ++i) cluster_.Run("FLUSHALL");
+  cluster_.group(1).cut = cluster_.group(1).log.size();
+  Pass(3);
+  ASSERT_THAT(log_.str(), HasSubstr("the archive has a gap"));
+  StepAfterUpload();
+  EXPECT_EQ(cluster_.archive_reports, 1);
+}
+
+TEST_F(DemotionWatchTest, NoMarkAfterAFinalOneLooksLikeAnUndo) {
+  Begin();
+  Demote(7);
+  ASSERT_TRUE(NextIsFinal());
+  const int64_t final_ms = Stored().time_ms();
+  for (const uint64_t gid : {1, 2}) cluster_.group(gid).closed_for = 0;  // as new groups are
+  Pass(1);
+  EXPECT_EQ(Stored().time_ms(), final_ms);
+  cluster_.catalog.clear_demotion();
+  EXPECT_FALSE(NextIsFinal());
+}
+
+TEST_F(DemotionWatchTest, ADemotedClusterFollowsOnlyTheFenceOfItsSuccessor) {
+  Demote(7);
+  cluster_.catalog.mutable_demotion()->set_successor(kSuccessor);
+  ASSERT_EQ(WriteFence(repository_, "00000000-0000-4000-8000-00000000000a"), absl::OkStatus());
+  StepAfterUpload();
+  EXPECT_THAT(cluster_.role_steps, IsEmpty());
+  ASSERT_EQ(WriteFence(repository_, kSuccessor), absl::OkStatus());
+  StepAfterUpload();
+  ASSERT_EQ(cluster_.role_steps.size(), 1);
+  EXPECT_EQ(cluster_.role_steps[0].demote().successor(), kSuccessor);
+  cluster_.catalog.mutable_demotion()->set_fenced(true);
+  StepAfterUpload();
+  EXPECT_EQ(cluster_.role_steps.size(), 1);
 }
 
 TEST_F(DemotionWatchTest, AFenceDemotesTheClusterUnlessItIsVoided) {
@@ -147,6 +192,7 @@ TEST_F(DemotionWatchTest, AFenceDemotesTheClusterUnlessItIsVoided) {
 
 TEST_F(DemotionWatchTest, RefusalsOnlyWarn) {
   Begin();
+  EXPECT_EQ(BackUpIfNeeded(), "");
   cluster_.answer_to_reports = absl::UnavailableError("meta is away");
   store_.before = [](std::string_view, std::string_view name) {
     return name.find("promoted") != name.npos ? absl::PermissionDeniedError("no listing")

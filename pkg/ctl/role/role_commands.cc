@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "pkg/base/damage.h"
 #include "pkg/base/random.h"
 #include "pkg/base/status.h"
@@ -26,6 +27,14 @@ bool MetaMayReturn(const absl::Status& error) {
   return absl::IsUnavailable(error) || absl::IsDeadlineExceeded(error);
 }
 
+// An archiver whose first backup has just ended reports within this time.
+constexpr std::chrono::seconds kFirstReportWithin{10};
+
+bool LacksArchiver(const absl::Status& error) {
+  return absl::IsFailedPrecondition(error) &&
+         absl::StrContains(error.message(), "needs a running archiver");
+}
+
 absl::StatusOr<catalog::Catalog> TakeRoleStep(rpc::MetaClient& meta, const catalog::RoleStep& step,
                                               std::chrono::milliseconds timeout) {
   absl::StatusOr<catalog::Catalog> catalog = meta.ChangeRole(step, timeout);
@@ -42,7 +51,9 @@ std::string DemotedText(const catalog::Catalog& catalog) {
   const catalog::Demotion& demotion = catalog.demotion();
   std::string next = fmt::format("run kdbctl promote on cluster {}", demotion.successor());
   if (demotion.successor().empty()) {
-    next = "restore the newest recovery point into a new cluster with kdb-backup restore";
+    // Later points can lack writes after a quorum-loss recovery.
+    next = "restore that point into a new cluster with kdb-backup restore --at " +
+           rescue::FormatTime(demotion.final_ms());
   } else if (demotion.fenced()) {
     next = fmt::format("cluster {} was promoted by force, so export the writes that it lacks",
                        demotion.successor());
@@ -136,10 +147,15 @@ absl::Status RoleCommands::ConfirmDemotion(const catalog::Catalog& catalog,
 absl::StatusOr<catalog::Catalog> RoleCommands::LogDemotion(const std::string& successor) {
   catalog::RoleStep step;
   step.mutable_demote()->set_successor(successor);
-  const SteadyTime limit = terminal_.Now() + args_.limit.value_or(kHearArchiver);
+  const SteadyTime began = terminal_.Now();
+  const auto may_pass = [&](const absl::Status& error) {
+    const auto waited = terminal_.Now() - began;
+    if (waited >= args_.limit.value_or(kHearArchiver)) return false;
+    return absl::IsDeadlineExceeded(error) || (LacksArchiver(error) && waited < kFirstReportWithin);
+  };
   absl::StatusOr<catalog::Catalog> catalog = TakeRoleStep(meta_, step, options_.timeout);
-  while (absl::IsDeadlineExceeded(catalog.status()) && terminal_.Now() < limit) {
-    terminal_.PrintError("waiting for meta's leader to hear from the archiver\n");
+  for (bool is_first = true; may_pass(catalog.status()); is_first = false) {
+    if (is_first) terminal_.PrintError("waiting for meta's leader to hear from the archiver\n");
     if (!terminal_.Pause(kRolePoll)) return absl::CancelledError("interrupted; see kdbctl status");
     catalog = TakeRoleStep(meta_, step, options_.timeout);
   }

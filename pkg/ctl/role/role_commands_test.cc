@@ -104,7 +104,15 @@ TEST_F(RoleCommandsTest, DemoteWaitsForTheFinalPointAndNamesTheNextStep) {
   EXPECT_THAT(terminal_.questions, IsEmpty());
   EXPECT_EQ(std::ranges::count(terminal_.err, '\n'), 1);
   EXPECT_THAT(terminal_.out, HasSubstr("final recovery point is 1970-01-01T00:00:01.500Z\nnext:"));
-  EXPECT_THAT(terminal_.out, HasSubstr("kdb-backup restore"));
+  EXPECT_THAT(terminal_.out, HasSubstr("kdb-backup restore --at 1970-01-01T00:00:01.500Z"));
+}
+
+TEST_F(RoleCommandsTest, DemoteWaitsAMomentForTheArchiversFirstReport) {
+  east_.Script({""}, "a demotion needs a running archiver");
+  const SteadyTime began = terminal_.Now();
+  EXPECT_THAT(Why(With({.yes = true}).Demote()), HasSubstr("needs a running archiver"));
+  EXPECT_EQ(terminal_.Now() - began, std::chrono::seconds(10));
+  EXPECT_EQ(terminal_.err, "waiting for meta's leader to hear from the archiver\n");
 }
 
 TEST_F(RoleCommandsTest, DemoteTakesAPastedIdAndPrintsJson) {

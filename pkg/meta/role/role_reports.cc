@@ -32,12 +32,13 @@ absl::Status RoleReports::CheckArchiver(uint64_t term) {
   if (archived_at_ && now - *archived_at_ <= kArchiverSilence) return absl::OkStatus();
   if (term != term_ || now - leads_since_ < kHearArchiverWithin) {
     return absl::UnavailableError(
-        "a demotion needs a running archiver, and none has reported to meta's new leader yet: "
-        "check that kdb-backup archive runs, and retry; nothing was changed");
+        "a demotion needs a running archiver with a full backup, and none has reported to meta's "
+        "new leader yet: check that kdb-backup archive runs, and retry; nothing was changed");
   }
   return absl::FailedPreconditionError(
-      "a demotion needs a running archiver, and none has reported an upload in the last minute: "
-      "start kdb-backup archive, or read its log; nothing was changed");
+      "a demotion needs a running archiver with a full backup, and none has reported in the last "
+      "minute: start kdb-backup archive, wait for its backup, or read its log; nothing was "
+      "changed");
 }
 
 void RoleReports::RecordStandby(uint64_t term, const metapb::StandbyProgress& progress) {
