@@ -18,6 +18,7 @@ from e2e.harness.standalone import Standalone, files_of
 from e2e.harness.two_groups import expect
 from e2e.releases.cluster_test import HERE, check_cluster, started
 from e2e.releases.contents import flushed, unflushed
+from e2e.releases.demotion import demote_and_undo, refuse_demotion
 from e2e.releases.loads import BRIEF, HIGH, LOW, SETUP, STEADY_DATABASES, TAGS
 from e2e.releases.sharing import check_sharing, limits, write_sharing
 from e2e.releases.stored import write, write_collections
@@ -250,6 +251,8 @@ class Rehearsal:
             self.traffic.await_steps()
             start(leader)
             self.upgrade.await_waiting("delay")
+            # This follows the recovery of meta, so that the rollback reads all that meta has stored since.
+            refuse_demotion(self.cluster, self.traffic, "is finalized: see kdbctl upgrade status; nothing was changed")
         before = self.read()
         kill(self.cluster.servers)
         self.start_all()
@@ -272,6 +275,7 @@ class Rehearsal:
         self.cluster.test = self.new
         with self.traffic.running():
             self.cluster.refused("meta's leader runs an older release", *FINALIZE)
+            refuse_demotion(self.cluster, self.traffic, "meta's leader runs a release without standbys")
             self.roll(self.new, leave=(member, proxy))
             self.refuse("old_server", f"({member.address}) runs an older release")
             restart(member, self.new)
@@ -354,6 +358,7 @@ class Rehearsal:
             for server in (self.cluster.groups[2][0], self.cluster.meta[0]):
                 for end in (kill, stop):  # after a kill, the new version may be only in the log
                     self.refuse_the_old_program(server, end)
+            demote_and_undo(self.new, self.cluster, self.traffic)
             self.compare_replicas()
             with self.traffic.avoiding(self.cluster.proxies[0].port):
                 restart(self.cluster.proxies[0], self.old)  # an old proxy that was down may come back

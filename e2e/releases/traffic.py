@@ -1,19 +1,31 @@
-"""Runs the loads of loads.py slowly, and never retries: an error or a broken connection fails the test."""
+"""Runs the loads of loads.py slowly, and retries only during a demotion: any other error or a broken connection fails the test."""
 
 import concurrent.futures
 import contextlib
 import random
 import threading
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from typing import Any
 
 from e2e.harness import instrumented
 from e2e.harness.cluster import wait_for
 from e2e.harness.redis_client import Client, ErrorReply
 from e2e.harness.two_groups import expect
-from e2e.releases.loads import LOADS, Load
+from e2e.releases.loads import LOADS, Load, Step
 
 LONGEST_REST_S = 0.5  # between two steps of a load
+RETRY_S = 0.1  # after -READONLY
+
+
+def requests_of(step: Step) -> Iterator[list[tuple[object, ...]]]:
+    """Yields each transaction as a whole, and each other command alone."""
+    request: list[tuple[object, ...]] = []
+    for words, _ in step:
+        request.append(words)
+        if request[0][0] != "MULTI" or words[0] == "EXEC":
+            yield request
+            request = []
 
 
 class Traffic:
@@ -24,11 +36,25 @@ class Traffic:
         self._ports = list(ports)
         self._waits: list[float] = []
         self._tasks: list[concurrent.futures.Future[None]] = []
+        self._expects_demotion = False
+        self._refused: set[Load] = set()
+
+    def _insist(self, load: Load, client: Client, request: list[tuple[object, ...]]) -> list[Any]:
+        """-READONLY promises that a request had no effect, so the replies of its repetition must still fit the step."""
+        while True:
+            replies = client.pipeline(request)
+            if not self._expects_demotion or not any(isinstance(reply, ErrorReply) and reply.startswith(b"-READONLY") for reply in replies):
+                return replies
+            self._refused.add(load)
+            time.sleep(RETRY_S)
 
     def _step(self, load: Load, client: Client) -> None:
         step = load(self.steps[load] + 1)
         sent = time.monotonic()
-        replies = client.pipeline([words for words, _ in step])
+        if self._expects_demotion:
+            replies = [reply for request in requests_of(step) for reply in self._insist(load, client, request)]
+        else:
+            replies = client.pipeline([words for words, _ in step])
         self._waits.append(time.monotonic() - sent)
         for (words, wanted), reply in zip(step, replies):
             found = reply.split()[0] if isinstance(reply, ErrorReply) else reply
@@ -57,17 +83,35 @@ class Traffic:
                 for task in self._tasks:
                     task.result()
 
-    def await_steps(self) -> None:
-        """Returns when each load has finished a step that began after this call."""
-        before = dict(self.steps)
-
+    def _await(self, what: str, holds: Callable[[Load], bool]) -> None:
         def done() -> bool:
             for task in self._tasks:
                 if task.done():
                     task.result()
-            return all(self.steps[load] > before[load] + 1 for load in LOADS)
+            return all(map(holds, LOADS))
 
-        wait_for("a step of each load", done, 60)
+        wait_for(what, done, 60)
+
+    def await_steps(self) -> None:
+        """Returns when each load has finished a step that began after this call."""
+        before = dict(self.steps)
+        self._await("a step of each load", lambda load: self.steps[load] > before[load] + 1)
+
+    @contextlib.contextmanager
+    def through_demotion(self) -> Iterator[None]:
+        """The running loads repeat each request that gets -READONLY. The block must leave the cluster serving."""
+        self._expects_demotion = True
+        try:
+            self.await_steps()
+            yield
+            self.await_steps()
+        finally:
+            self._expects_demotion = False
+
+    def await_refusals(self) -> None:
+        """Returns when each load has got -READONLY after this call."""
+        self._refused.clear()
+        self._await("-READONLY for each load", self._refused.__contains__)
 
     def check(self) -> None:
         """Runs one more step of each load, between two runs."""
