@@ -9,49 +9,20 @@
 
 #include "pkg/backup/rounds_test.h"
 #include "pkg/backup/standby/replayer.h"
-#include "pkg/meta/apply_levels.h"
-#include "pkg/meta/catalog_rules.h"
 #include "pkg/testing/disk/fault_file_system.h"
+#include "pkg/testing/standby/memory_standby.h"
 
 namespace kdb::backup {
 
 // It has real shard states, and meta's real rules for roles.
-class FakeStandby final : public StandbyCluster, public ImportTarget {
+class FakeStandby final : public testing::MemoryStandby {
  public:
   FakeStandby(SteppedClock& clock, const std::string& primary)
-      : groups(clock, 3, /*serving=*/false) {
-    meta_.mutable_catalog()->set_cluster_id("00000000-0000-4000-8000-000000000002");
-    meta_.mutable_catalog()->set_apply_level(meta::kApplyLevel);
-    meta_.mutable_catalog()->mutable_standby()->set_primary(primary);
-  }
+      : MemoryStandby(primary, 3), groups(clock, 3, /*serving=*/false) {}
 
-  const std::string& id() const override { return meta_.catalog().cluster_id(); }
-  std::vector<uint64_t> gids() const override { return {1, 2, 3}; }
-  ImportTarget& target() override { return *this; }
-  absl::StatusOr<catalog::Standby> Role() override { return meta_.catalog().standby(); }
-  absl::Status ChangeRole(const catalog::RoleStep& step) override {
-    metalog::Command command;
-    *command.mutable_role() = step;
-    const metalog::Result result = meta::ApplyCommand(command, ++index_, &meta_);
-    KDB_RETURN_IF_ERROR(groups.before("Answer"));
-    return {static_cast<absl::StatusCode>(result.code()), result.message()};
-  }
-  absl::Status KeepOwnedSlots(FillPlan& plan) override {
-    for (const uint64_t gid : gids()) {
-      const exec::SlotSet owned = groups.group(gid).state->owned();
-      for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
-        if (owned[slot]) plan.owners[slot] = gid;
-      }
-      plan.done |= owned;
-    }
-    return absl::OkStatus();
-  }
   absl::Status Serve(const Point& point, const shard::SlotGroups& owners) override {
-    for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
-      EXPECT_TRUE(groups.group(owners[slot]).state->owned()[slot]) << slot;
-    }
     *groups.catalog.mutable_users() = point.catalog.users();
-    return groups.before("Answer");
+    return MemoryStandby::Serve(point, owners);
   }
 
   absl::Status Send(uint64_t gid, const wire::Import& import) override {
@@ -65,9 +36,8 @@ class FakeStandby final : public StandbyCluster, public ImportTarget {
     const std::string reply = Execute(gid, import.kind, argument).second;
     if (!reply.starts_with("+OK ")) return absl::FailedPreconditionError(reply);
     last_answer_ms_ = std::stoll(reply.substr(4));
-    return groups.before("Answer");
+    return Acknowledge();
   }
-  absl::Status Drain() override { return absl::OkStatus(); }
   int64_t LastAnswerMs() override { return last_answer_ms_; }
 
   // Logs an import as a leader with `calendar` does. Returns whether it was late, and its reply.
@@ -94,8 +64,9 @@ class FakeStandby final : public StandbyCluster, public ImportTarget {
   std::pair<uint64_t, std::string> delayed;  // its group and its argument
 
  private:
-  metalog::State meta_;
-  uint64_t index_ = 10;
+  exec::SlotSet OwnedBy(uint64_t gid) override { return groups.group(gid).state->owned(); }
+  absl::Status Acknowledge() override { return groups.before("Answer"); }
+
   int64_t last_answer_ms_ = 0;
 };
 

@@ -11,6 +11,7 @@
 #include "pkg/backup/take/create.h"
 #include "pkg/base/status.h"
 #include "pkg/testing/sim/client.h"
+#include "pkg/testing/sim/standby/standby_run.h"
 
 namespace kdb::sim {
 namespace {
@@ -120,6 +121,9 @@ std::vector<Call> Backups::CheckRestores() {
         "the restore of {}: {}",
         choice.at_ms ? fmt::format("time {} ms", *choice.at_ms - kEpochMs) : choice.backup,
         std::string(status.message())));
+  }
+  if (const absl::Status status = RunStandby(world_, store_, random_.Next()); !status.ok()) {
+    world_.Problem(fmt::format("the standby: {}", std::string(status.message())));
   }
   return std::move(reads_);
 }

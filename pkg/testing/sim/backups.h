@@ -37,6 +37,7 @@ class Backups {
   bool Finish();
   // Restores every backup, and some times of the archive's windows. Returns the restored values as
   // reads that lasted as long as their marks: CheckCalls judges them with the clients' calls.
+  // It also feeds a standby from the archive, and judges its promotion.
   std::vector<Call> CheckRestores();
 
  private:

@@ -12,24 +12,41 @@
 
 namespace kdb::sim {
 
-absl::StatusOr<std::unique_ptr<RestoredCluster>> RestoredCluster::Restore(
-    backup::Repository& repository, const backup::Point& point, size_t groups, EngineKind engine,
-    const Clock& clock) {
+storage::EngineFactory ScratchEngines(FileSystem& fs, EngineKind engine, const Clock& clock) {
+  return [&fs, engine,
+          &clock](const std::string& dir) -> absl::StatusOr<std::unique_ptr<storage::Engine>> {
+    if (engine == EngineKind::kRocks) return rocks::OpenSteppedEngine(fs, dir, clock);
+    return storage::OpenMemoryEngine(fs, dir);
+  };
+}
+
+absl::StatusOr<std::unique_ptr<RestoredCluster>> RestoredCluster::Empty(const catalog::Catalog& old,
+                                                                        size_t groups) {
   std::unique_ptr<RestoredCluster> cluster(new RestoredCluster());
-  for (size_t i = 0; i < groups; ++i) KDB_RETURN_IF_ERROR(cluster->AddGroup(point.catalog));
+  for (size_t i = 0; i < groups; ++i) KDB_RETURN_IF_ERROR(cluster->AddGroup(old));
   for (size_t slot = 0; slot < shard::kSlots; ++slot) {
     cluster->plan_.owners[slot] = 1 + slot * groups / shard::kSlots;
   }
-  MemoryFileSystem scratch;
-  auto open = [&](const std::string& dir) -> absl::StatusOr<std::unique_ptr<storage::Engine>> {
-    if (engine == EngineKind::kRocks) return rocks::OpenSteppedEngine(scratch, dir, clock);
-    return storage::OpenMemoryEngine(scratch, dir);
-  };
-  const backup::ReplayOptions options{
-      .fs = scratch, .dir = "/scratch", .open_engine = open, .compare_hashes = true};
-  KDB_RETURN_IF_ERROR(backup::Fill(repository, point, options, *cluster, cluster->plan_));
-  if (!cluster->plan_.done.all()) return absl::DataLossError("some slots have no supplier");
   return cluster;
+}
+
+absl::StatusOr<std::unique_ptr<RestoredCluster>> RestoredCluster::Restore(
+    backup::Repository& repository, const backup::Point& point, size_t groups, EngineKind engine,
+    const Clock& clock) {
+  KDB_ASSIGN_OR_RETURN(std::unique_ptr<RestoredCluster> cluster, Empty(point.catalog, groups));
+  KDB_RETURN_IF_ERROR(cluster->Fill(repository, point, engine, clock));
+  return cluster;
+}
+
+absl::Status RestoredCluster::Fill(backup::Repository& repository, const backup::Point& point,
+                                   EngineKind engine, const Clock& clock) {
+  MemoryFileSystem scratch;
+  const backup::ReplayOptions options{.fs = scratch,
+                                      .dir = "/scratch",
+                                      .open_engine = ScratchEngines(scratch, engine, clock),
+                                      .compare_hashes = true};
+  KDB_RETURN_IF_ERROR(backup::Fill(repository, point, options, *this, plan_));
+  return plan_.done.all() ? absl::OkStatus() : absl::DataLossError("some slots have no supplier");
 }
 
 absl::Status RestoredCluster::AddGroup(const catalog::Catalog& old) {

@@ -16,14 +16,30 @@
 
 namespace kdb::sim {
 
+// Opens the checkpoints of that engine. `fs` and `clock` outlive the result.
+storage::EngineFactory ScratchEngines(FileSystem& fs, EngineKind engine, const Clock& clock);
+
 // Not thread-safe.
-class RestoredCluster final : private backup::ImportTarget {
+class RestoredCluster final : public backup::ImportTarget {
  public:
+  // Returns the groups 1 to `groups` without slots. They have the hash seed of `old`.
+  static absl::StatusOr<std::unique_ptr<RestoredCluster>> Empty(const catalog::Catalog& old,
+                                                                size_t groups);
   // Fills `groups` new groups with the point, whose checkpoints are of `engine`.
   static absl::StatusOr<std::unique_ptr<RestoredCluster>> Restore(backup::Repository& repository,
                                                                   const backup::Point& point,
                                                                   size_t groups, EngineKind engine,
                                                                   const Clock& clock);
+
+  // Fills empty groups with the point. They share the slots evenly, unless set_owners was called.
+  absl::Status Fill(backup::Repository& repository, const backup::Point& point, EngineKind engine,
+                    const Clock& clock);
+
+  size_t size() const { return groups_.size(); }
+  const shard::SlotGroups& owners() const { return plan_.owners; }
+  void set_owners(const shard::SlotGroups& owners) { plan_.owners = owners; }
+  const storage::Engine& engine(uint64_t gid) const { return *groups_.at(gid - 1).engine; }
+  const kv::ShardState& state(uint64_t gid) const { return *groups_.at(gid - 1).state; }
 
   absl::StatusOr<SlotDigests> Digests() const;
   // Runs a read, and returns the reply. In database 0, its only key is its first argument.
@@ -34,6 +50,11 @@ class RestoredCluster final : private backup::ImportTarget {
   // Audits all pages, lets every copy lapse, and audits them again. Returns how many partitions had
   // open copies. Some keys expire meanwhile.
   absl::StatusOr<uint64_t> AuditAndCollect();
+
+  absl::Status Send(uint64_t gid, const wire::Import& import) override;
+  absl::Status Drain() override { return absl::OkStatus(); }
+  // These groups have no clock, so they take over the backup's log time, however late it is.
+  int64_t LastAnswerMs() override { return INT64_MAX; }
 
  private:
   struct Group {
@@ -51,11 +72,6 @@ class RestoredCluster final : private backup::ImportTarget {
   static absl::StatusOr<std::string> Log(Group& group, kv::EntryKind kind, std::string_view body,
                                          int64_t time_ms = 0);
   absl::StatusOr<std::string> Execute(uint64_t gid, const wire::Op& op);
-
-  absl::Status Send(uint64_t gid, const wire::Import& import) override;
-  absl::Status Drain() override { return absl::OkStatus(); }
-  // These groups have no clock, so they take over the backup's log time, however late it is.
-  int64_t LastAnswerMs() override { return INT64_MAX; }
 
   std::deque<Group> groups_;  // from gid 1 on
   backup::FillPlan plan_;

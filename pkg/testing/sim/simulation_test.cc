@@ -175,6 +175,25 @@ TEST(SimulatedBackupTest, RestoresTheMiddleOfACopy) {
   EXPECT_GT(report.restored_copies, 0u);
 }
 
+// Not every archive has a point with an open transaction. The next seed then runs too.
+TEST(SimulatedBackupTest, PromotesAStandbyWithAnOpenTransaction) {
+  std::map<std::string, uint64_t> cases;
+  auto has_all = [&cases] {
+    return cases["promoted with an open transaction"] > 0 && cases["caught up"] > 0 &&
+           cases["kills"] > 0 && cases["power failures"] > 0;
+  };
+  for (uint64_t seed = 1; seed <= 8 && !has_all(); ++seed) {
+    const Scenario scenario = *Scenario::FromSeed(seed).With(
+        "backups=1 bank=1 moves=1 shards=2 flushes=0 queues=0 drawn=0 lulls=0 copies=0 upgrades=0 "
+        "quiet=0 proxies=2 think=20ms faults=transfer log-hold=1073741824 time=5s calls=500");
+    Report report = sim::Run(scenario, false);
+    EXPECT_EQ(report.problems, std::vector<std::string>()) << seed;
+    EXPECT_EQ(report.standbys["promoted"], 1u) << seed;
+    for (const auto& [what, count] : report.standbys) cases[what] += count;
+  }
+  EXPECT_TRUE(has_all()) << ::testing::PrintToString(cases);
+}
+
 TEST(TrafficTest, AnIdleGroupReportsOnceASecond) {
   const absl::StatusOr<std::string> table = MeasureTraffic(4);
   ASSERT_TRUE(table.ok()) << table.status();

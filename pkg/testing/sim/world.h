@@ -109,8 +109,9 @@ struct World {
   uint64_t snapshots = 0;  // fetched, and started from
   std::map<uint64_t, uint64_t> snapshots_by_group;
   uint64_t restored_backups = 0;
-  uint64_t restored_times = 0;    // from the archive
-  uint64_t restored_copies = 0;   // restores with an open copy
+  uint64_t restored_times = 0;               // from the archive
+  uint64_t restored_copies = 0;              // restores with an open copy
+  std::map<std::string, uint64_t> standbys;  // how often each case of a standby came about
   bool log_times_parted = false;  // clock faults have taken two groups' log times a second apart
   bool log_times_are_parted = false;  // and they still are
   // With `copies`: the results `unfinished` and `held` that were sent to proxies.

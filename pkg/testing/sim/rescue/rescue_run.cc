@@ -387,6 +387,7 @@ Report RescueRun::MakeReport() const {
   report.moved_slots = world_.slots.moved();
   report.restored_backups = world_.restored_backups;
   report.restored_times = world_.restored_times;
+  report.standbys = world_.standbys;
   report.decisions = world_.slots.decisions();
   report.rescues = cases_;
   report.simulated_seconds = std::chrono::duration<double>(world_.loop.Now()).count();

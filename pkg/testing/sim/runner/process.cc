@@ -60,6 +60,7 @@ std::string ToJson(const Report& report) {
                       {"tries_logged", report.tries_logged},
                       {"rescues", report.rescues},
                       {"upgrades", report.upgrades},
+                      {"standbys", report.standbys},
                       {"simulated_seconds", report.simulated_seconds},
                       {"rows", report.rows}};
   // Values in problems may be any bytes.
@@ -100,6 +101,7 @@ Report FromJson(const std::string& text) {
           .tries_logged = json["tries_logged"],
           .rescues = json["rescues"].get<std::map<std::string, uint64_t>>(),
           .upgrades = json["upgrades"].get<std::map<std::string, uint64_t>>(),
+          .standbys = json["standbys"].get<std::map<std::string, uint64_t>>(),
           .simulated_seconds = json["simulated_seconds"],
           .rows = json["rows"].get<std::set<std::string>>()};
 }

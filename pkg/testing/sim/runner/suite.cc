@@ -101,6 +101,7 @@ class Suite {
   uint64_t newer_runs_ = 0;
   std::map<std::string, uint64_t> rescues_;
   std::map<std::string, uint64_t> upgrades_;
+  std::map<std::string, uint64_t> standbys_;
   std::map<Fault, uint64_t> faults_;
   std::map<uint64_t, Result> failed_;  // by number
 };
@@ -218,6 +219,7 @@ void Suite::Count(uint64_t number, Result result) {
   rows_.insert(report.rows.begin(), report.rows.end());
   for (const auto& [what, count] : report.rescues) rescues_[what] += count;
   for (const auto& [what, count] : report.upgrades) upgrades_[what] += count;
+  for (const auto& [what, count] : report.standbys) standbys_[what] += count;
   for (size_t i = 0; i < report.faults.size(); ++i) {
     faults_[static_cast<Fault>(i)] += report.faults[i];
   }
@@ -259,6 +261,7 @@ void Suite::PrintSummary() const {
              restored_backups_, restored_times_, restored_copies_);
   for (const auto& [what, count] : rescues_) fmt::print("rescues: {} {}\n", count, what);
   for (const auto& [what, count] : upgrades_) fmt::print("upgrades: {} {}\n", count, what);
+  for (const auto& [what, count] : standbys_) fmt::print("standbys: {} {}\n", count, what);
   fmt::print("carried out: {}\nfaults tried:", CarriedOut());
   for (const auto& [fault, count] : faults_) fmt::print(" {} {}", NameOf(fault), count);
   fmt::print("\n");

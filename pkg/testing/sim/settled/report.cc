@@ -22,6 +22,7 @@ Report ReportOf(const World& world, const Cluster& cluster, const OpLog& log) {
   report.restored_backups = world.restored_backups;
   report.restored_times = world.restored_times;
   report.restored_copies = world.restored_copies;
+  report.standbys = world.standbys;
   report.steps = world.steps;
   report.held = world.held;
   report.decisions = world.slots.decisions();

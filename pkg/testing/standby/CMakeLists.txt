@@ -1,0 +1,1 @@
+kdb_package(testing_standby DEPS kdb_backup kdb_meta)
