@@ -39,6 +39,16 @@ void DropOutdatedPortions(const Point& point, const std::set<uint64_t>& changed,
       state);
 }
 
+absl::Status SyncFilesIn(FileSystem& fs, const std::string& dir) {
+  KDB_ASSIGN_OR_RETURN(const auto names, fs.List(dir));
+  for (const std::string& name : names) {
+    KDB_ASSIGN_OR_RETURN(const auto file,
+                         fs.Open(fmt::format("{}/{}", dir, name), OpenMode::kReadWrite));
+    KDB_RETURN_IF_ERROR(file->Sync());
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 // Older logs have no digest or no calendar, so a copy could differ unnoticed for good.
@@ -171,6 +181,9 @@ absl::Status Mirror::ReplayAndRecord(const NextPoint& next) {
     const exec::LogCalendar calendar = CalendarAt(point.mark, gid);
     if (next.restored.contains(gid)) {
       KDB_RETURN_IF_ERROR(Restore(point, group, copy));
+      // The checkpoint has hard links to the downloaded files, and a download syncs nothing.
+      KDB_RETURN_IF_ERROR(
+          SyncFilesIn(parts_.replay.fs, parts_.volume.CheckpointPath(copy.checkpoint())));
     } else {
       copy = *FindCopy(before, gid);
       KDB_RETURN_IF_ERROR(FetchLog(group, copy));
