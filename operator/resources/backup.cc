@@ -395,7 +395,7 @@ Desired RestoreMark(const api::Cluster& cluster, const api::Restore& restore, co
   return {kube::kConfigMap, std::move(mark)};
 }
 
-// Only one process may use the volume, which a StatefulSet ensures also if a node is cut off.
+// A StatefulSet keeps the volume across restarts, and runs one pod at a time.
 Desired ReplayerSet(const api::Cluster& cluster, const api::Standby& standby,
                     const std::set<uint64_t>& gids) {
   Invocation run = OnNewServers(cluster, kStandbyVerb, standby.primary, gids);

@@ -129,6 +129,7 @@ std::string WhyMetaCannotRecover(const Scope& scope) {
 }
 
 std::string ShardsWayOut(const Scope& scope) {
+  if (scope.stands_by) return "A standby has no quorum-loss recovery";
   if (scope.outage.is_provisional) {
     return WarnOfDeletedClaims(scope) + "Wait a moment: a member is about to report its copy";
   }

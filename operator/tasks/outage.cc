@@ -7,6 +7,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
 #include "operator/tasks/jobs.h"
+#include "pkg/shard/cluster_role.h"
 #include "pkg/shard/rescues.h"
 
 namespace kdb::tasks {
@@ -15,6 +16,7 @@ namespace {
 // Returns an empty string if the token fits.
 std::string WhyIgnored(const api::Rescue& rescue, const std::string& cluster_id,
                        const catalog::Catalog& catalog, const Outage& outage) {
+  if (shard::IsStandby(catalog)) return "a standby has no quorum-loss recovery";
   if (!rescue.token.starts_with(cluster_id + "-g"))
     return "its token does not belong to this cluster";
   const Gids lost = outage.Shards();

@@ -38,7 +38,8 @@ kube::Json OutageStatus(const tasks::Scope& scope) {
   if (!outage.known) return kube::PartAt(scope.cluster.status, "/outage");
   if (outage.groups.empty()) return {};
   kube::Json json{{"groups", tasks::LostGroupsJson(outage)}};
-  if (const tasks::Gids shards = outage.Shards(); !shards.empty() && !outage.is_provisional) {
+  if (const tasks::Gids shards = outage.Shards();
+      !shards.empty() && !outage.is_provisional && !scope.stands_by) {
     json["token"] = tasks::RescueToken(scope.cluster_id, outage, shards);
     json["command"] = tasks::AcceptCommand(scope);
   }

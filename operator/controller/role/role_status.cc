@@ -103,7 +103,7 @@ Condition ConditionOfDemotion(const tasks::Scope& scope, const kube::Json& demot
   return {"True", fenced ? "Fenced" : "Demoted", message + "; the final recovery point is " + time};
 }
 
-// Ready tells of the other reasons.
+// The condition Ready reports the other reasons.
 void AddConditionEvent(const api::Cluster& cluster, const kube::Json& status, const char* type,
                        std::vector<Event>* events) {
   const kube::Json& condition = ConditionIn(status, type);

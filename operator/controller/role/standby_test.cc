@@ -218,6 +218,36 @@ TEST_F(StandbyTest, TheVolumesOfAPrimaryAreRefusedAndNotServed) {
   EXPECT_EQ(ProxyCount(), 0);
 }
 
+TEST_F(StandbyTest, TheVolumesOfAPromotedClusterDoNotServeAsAnotherStandby) {
+  StartStandby();
+  FinishPromotion();
+  Converge();
+  Reinstall(StandbySpec(R"({"standby": {"clusterID": "north"}})"));
+  Rounds(5);
+  EXPECT_EQ(Condition("Stalled"), "True StandbyRefused");
+  EXPECT_FALSE(Has(kube::kStatefulSet, kReplayer));
+  EXPECT_EQ(ProxyCount(), 0);
+  Reinstall(StandbySpec(R"({"standby": {"clusterID": "west"}})"));
+  Converge();
+  EXPECT_GT(ProxyCount(), 0);
+}
+
+TEST_F(StandbyTest, NoQuorumLossRecoveryIsOffered) {
+  StartStandby();
+  for (const char* pod : {"my-shard-1-0", "my-shard-1-1"}) LoseVolume(AddressOf(pod));
+  Follow(3);
+  EXPECT_THAT(Message("Ready"), HasSubstr("A standby has no quorum-loss recovery"));
+  EXPECT_EQ(StatusText("/outage/command"), "");
+}
+
+TEST_F(StandbyTest, TheDefaultScratchGrowsWithTheGroupsVolumes) {
+  StartStandby();
+  PatchSpec(R"({"shards": {"storage": {"size": "20Gi"}}})");
+  Follow(8);
+  EXPECT_EQ(Get(kube::kVolumeClaim, kScratch)["spec"]["resources"]["requests"]["storage"],
+            "40960Mi");
+}
+
 TEST_F(StandbyTest, ANewStandbyForgetsTheIdAndTheScratchOfAnEarlierOne) {
   StartStandby();
   Reinstall(StandbySpec());

@@ -30,7 +30,7 @@ constexpr std::chrono::hours kFillLimit{12};
 constexpr std::chrono::minutes kFillProblemLimit{5};
 // After the promotion, the replayer leaves a note in the store, and then ends.
 constexpr std::chrono::seconds kReplayerEndPatience{30};
-// The store may hear of a pod before it hears of its claim.
+// The watch may deliver a pod before its claim.
 constexpr std::chrono::seconds kNewClaimPatience{30};
 
 struct ReplayerMemory {
@@ -84,7 +84,7 @@ bool MakesOtherClaims(const kube::Json& set, const kube::Json& wanted) {
 Outcome GrowScratch(Scope& scope, const kube::Object& claim, const std::string& size) {
   kube::Json patch;
   patch["spec"]["resources"]["requests"]["storage"] = size;
-  if (claim == nullptr || !IsBound(*claim) || kube::IsDeleting(*claim) || size.empty() ||
+  if (claim == nullptr || !IsBound(*claim) || kube::IsDeleting(*claim) ||
       RequestOf(patch) <= RequestOf(*claim)) {
     return Done();
   }
@@ -184,11 +184,13 @@ Outcome ApplyReplayer(Scope& scope, const api::Standby& standby, const ReplayerO
   if (!worst.done() || cluster.hibernate) return worst;
   worst = RenewReplayerPod(scope, present);
   if (worst.done()) worst = CheckReplayerPod(scope, present.pod);
-  KeepWorse(GrowScratch(scope, present.claim, standby.pods.scratch_size), &worst);
+  const std::string size =
+      kube::TextAt(wanted.object, "/spec/volumeClaimTemplates/0/spec/resources/requests/storage");
+  KeepWorse(GrowScratch(scope, present.claim, size), &worst);
   return worst.done() ? AwaitFill(scope) : worst;
 }
 
-// The replayer goes on as it is, so a mistake costs no lag.
+// The replayer keeps running, so the standby stays current if the removal was a mistake.
 Outcome OnRemovedStandby(Scope& scope) {
   if (scope.cluster.hibernate) {
     return DeleteOwned(scope, kube::kStatefulSet, resources::StandbyName(scope.cluster));

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "absl/strings/match.h"
 #include "operator/resources/backup.h"
 #include "operator/resources/names.h"
 #include "operator/tasks/jobs.h"
@@ -18,6 +19,15 @@ bool OwnsPods(const Scope& scope, const kube::Kind& kind, const std::string& nam
   const kube::Object owner = scope.store.Get(kind, scope.cluster.ns, name);
   return owner != nullptr && IsOwned(scope.cluster, *owner) &&
          kube::At<int>(*owner, "/spec/replicas", 0) > 0;
+}
+
+// Kept volumes of a promoted cluster fit only the spec that named its own former primary.
+bool WasPromotedForOther(const Scope& scope) {
+  const std::optional<api::Standby>& wanted = scope.cluster.standby;
+  return scope.catalog && scope.catalog->standby().promoted() && wanted &&
+         !wanted->primary.empty() &&
+         !absl::EqualsIgnoreCase(wanted->primary, scope.catalog->standby().primary()) &&
+         !kube::At<bool>(scope.cluster.status, "/standby/promoted", false);
 }
 
 // A cluster that was once asked to be a standby stays one, whatever becomes of the spec.
@@ -54,11 +64,12 @@ void FindRole(Scope& scope) {
 
 // A follower's catalog may be older than the last status.
 bool IsPromoted(const Scope& scope) {
-  return (scope.catalog && scope.catalog->standby().promoted()) ||
+  return (scope.catalog && scope.catalog->standby().promoted() && !WasPromotedForOther(scope)) ||
          kube::At<bool>(scope.cluster.status, "/standby/promoted", false);
 }
 
 bool HasOtherData(const Scope& scope) {
+  if (WasPromotedForOther(scope)) return true;
   return scope.stands_by && scope.catalog && !scope.catalog->has_standby() &&
          !scope.catalog->groups().empty();
 }

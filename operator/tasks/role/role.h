@@ -23,7 +23,7 @@ int64_t StandbySeconds(const Scope& scope);
 // Returns the replayer's problem with the spec's fields in the place of flags; empty: none.
 std::string ReplayerProblem(const Scope& scope);
 
-// These two are for the status. A request is recorded there before meta hears of it.
+// The status records a request before the operator sends that request to meta.
 // True while the spec's promotion is requested, or must still be withdrawn.
 bool DeclaresPromotion(const Scope& scope);
 // Returns status.declaredDemotion, or null.

@@ -16,7 +16,7 @@ std::string NamesOtherCluster(const Scope& scope, const char* field, const std::
                      scope.cluster_id);
 }
 
-// Has the promotion NONE if the spec asks for none.
+// Returns a step with the promotion NONE if the spec asks for none.
 catalog::RoleStep::Promote WantedPromotion(const Scope& scope) {
   using Mode = api::Promotion::Mode;
   catalog::RoleStep::Promote step;
@@ -89,8 +89,8 @@ bool DeclaresPromotion(const Scope& scope) {
          (!scope.moves || scope.moves->catalog().standby().promotion() != catalog::Standby::NONE);
 }
 
-// An undo that comes after this record outranks the request. A request that is as old as the status
-// may be older than any undo.
+// The record names the last undo before the request, because a later undo cancels the request. A
+// new KDBCluster cannot know the age of its request, so any undo cancels that request.
 kube::Json DeclaredDemotion(const Scope& scope) {
   const api::Cluster& cluster = scope.cluster;
   if (!cluster.demotion || !IgnoredDemotion(scope).empty()) return nullptr;

@@ -11,7 +11,7 @@ enum class ClaimReason {
   kSurplus,     // the server is no member any more
   kNeverBound,  // the PVC asks for storage that was taken back
   kGroupRetired,
-  kScratch,  // a standby's replayer needs the volume no more, or gets a new one
+  kScratch,  // a standby's replayer no longer needs the volume, or gets a new one
   kClusterDeleted,
 };
 
