@@ -58,10 +58,17 @@ void Cli::AddPromote(CLI::App& app) {
   CLI::Option* stale = promote->add_flag(
       "--allow-stale", role_.allow_stale,
       "Accept an older state of groups that did not answer the primary's archiver");
+  CLI::Option* cancel =
+      promote
+          ->add_flag("--cancel", undo_role_,
+                     "Withdraw a promotion that has not fixed its recovery point yet")
+          ->excludes(forced, drill, stale);
   promote
-      ->add_flag("--cancel", undo_role_,
-                 "Withdraw a promotion that has not fixed its recovery point yet")
-      ->excludes(forced, drill, stale);
+      ->add_option("--demotion", role_.demotion,
+                   "Also give up this demotion of the primary, so that it can be undone. A refused "
+                   "demote --undo prints the number")
+      ->check(CLI::PositiveNumber)
+      ->needs(cancel);
   promote->add_flag("-y,--yes", role_.yes, "Confirm without the question at a terminal");
 }
 

@@ -70,9 +70,10 @@ absl::Status RefuseUnsafeUndo(const catalog::Demotion& demotion) {
   }
   return absl::FailedPreconditionError(
       fmt::format("the successor {} may already serve; nothing was changed. Name its meta servers "
-                  "with --successor-meta, so that it gives up this demotion. If it is gone for "
-                  "good, use --accept-two-primaries",
-                  demotion.successor()));
+                  "with --successor-meta, so that it gives up this demotion. If you cannot "
+                  "reach them from here, run `kdbctl promote --cancel --demotion {}` there. After "
+                  "that, or if the successor is gone for good, use --accept-two-primaries",
+                  demotion.successor(), demotion.index()));
 }
 
 std::string PromotionWait(const metapb::ListMovesReply& listing) {
@@ -252,12 +253,20 @@ absl::StatusOr<catalog::Catalog> RoleCommands::RequestPromotion(const catalog::C
 }
 
 absl::Status RoleCommands::CancelPromotion() {
-  KDB_RETURN_IF_ERROR(ReadCatalog().status());
+  KDB_ASSIGN_OR_RETURN(const catalog::Catalog before, ReadCatalog());
   catalog::RoleStep step;
+  std::string renounced;
+  if (args_.demotion != 0) {
+    step.mutable_renounce()->set_primary(before.standby().primary());
+    step.mutable_renounce()->set_demotion(args_.demotion);
+    KDB_RETURN_IF_ERROR(TakeRoleStep(meta_, step, options_.timeout).status());
+    renounced = fmt::format(", and never uses demotion {} of cluster {}", args_.demotion,
+                            before.standby().primary());
+  }
   step.mutable_promote()->set_promotion(Standby::NONE);
   KDB_ASSIGN_OR_RETURN(const catalog::Catalog after, TakeRoleStep(meta_, step, options_.timeout));
-  Print(after,
-        fmt::format("no promotion is requested: cluster {} stays a standby\n", after.cluster_id()));
+  Print(after, fmt::format("no promotion is requested: cluster {} stays a standby{}\n",
+                           after.cluster_id(), renounced));
   return absl::OkStatus();
 }
 

@@ -27,6 +27,7 @@ struct RoleArgs {
   bool accept_data_loss = false;
   bool drill = false;
   bool allow_stale = false;
+  uint64_t demotion = 0;  // a cancel also gives up this demotion of the primary
 };
 
 // Not thread-safe. Each call can be repeated. Errors, beside meta's refusals:

@@ -208,6 +208,16 @@ TEST_F(RoleCommandsTest, AForcedPromotionAndADrillAskFirst) {
               ElementsAre("promote { promotion: DRILL allow_stale: true }", "promote { }"));
 }
 
+TEST_F(RoleCommandsTest, ACancelGivesUpTheDemotionThatARefusedUndoNames) {
+  east_.Script({Demoted(kWestId)});
+  EXPECT_THAT(Why(With({}).UndoDemotion()), HasSubstr("promote --cancel --demotion 7"));
+  east_.Script({Following("promotion: PLANNED")});
+  ASSERT_EQ(With({.demotion = 7}).CancelPromotion(), absl::OkStatus());
+  EXPECT_THAT(east_.steps(),
+              ElementsAre(std::string("renounce { primary: \"") + kWestId + "\" demotion: 7 }",
+                          "promote { }"));
+}
+
 TEST_F(RoleCommandsTest, ADrillDoesNotPassForAPromotion) {
   east_.Script({Following("promotion: DRILL point_ms: 2000 promoted: true")}, "already fixed");
   EXPECT_EQ(With({.drill = true}).Promote(), absl::OkStatus());
