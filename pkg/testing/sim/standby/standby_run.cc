@@ -56,10 +56,13 @@ class StandbyRun {
   static constexpr int kPromotionStepsWithFaults = 6;
   static constexpr int kCalmSteps = 10;  // enough for any archive of a run
 
-  // Few points have a committed transaction that a group still lacks, so those are preferred.
+  // Returns a time well after the first backup. Few points have a committed transaction that a
+  // group still lacks, so their uploads are preferred.
   absl::StatusOr<int64_t> DrawTimeOfLoss() {
+    const int64_t first_ms = inventory_.backups.front().mark.time_ms();
     std::vector<int64_t> times;
     for (const backup::MarkSpan& span : inventory_.marks) {
+      if (span.last_ms <= first_ms + static_cast<int64_t>(kLongestDelayMs)) continue;
       const std::string name = backup::Repository::NameOf(span);
       backuppb::Marks marks;
       KDB_RETURN_IF_ERROR(primary_.Read(name, &marks));
@@ -67,8 +70,9 @@ class StandbyRun {
       times.push_back(store_.Objects(primary_.cluster_id() + "/" + name).at(0).modified_ms);
     }
     if (!times.empty() && !random_.OneIn(4)) return times[random_.Uniform(times.size())];
-    const auto length = static_cast<uint64_t>(world_.loop.Now() / std::chrono::milliseconds(1));
-    return kEpochMs + static_cast<int64_t>(length - random_.Uniform(1 + length * 2 / 3));
+    const int64_t end_ms = kEpochMs + world_.loop.Now() / std::chrono::milliseconds(1);
+    const auto half = static_cast<uint64_t>(std::max<int64_t>(0, end_ms - first_ms) / 2);
+    return end_ms - static_cast<int64_t>(random_.Uniform(1 + half));
   }
 
   absl::Status Follow(int64_t lost_ms) {
