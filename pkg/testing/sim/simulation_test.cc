@@ -182,7 +182,7 @@ TEST(SimulatedBackupTest, PromotesAStandbyWithAnOpenTransaction) {
     return cases["promoted with an open transaction"] > 0 && cases["caught up"] > 0 &&
            cases["kills"] > 0 && cases["power failures"] > 0;
   };
-  for (uint64_t seed = 2; seed < 12 && !has_all(); ++seed) {
+  for (uint64_t seed = 1; seed < 12 && !has_all(); ++seed) {
     const Scenario scenario = *Scenario::FromSeed(seed).With(
         "backups=1 bank=1 moves=1 shards=2 flushes=0 queues=0 drawn=0 lulls=0 copies=0 upgrades=0 "
         "quiet=0 proxies=2 think=20ms delay=5ms apply-delay=5ms faults=transfer "

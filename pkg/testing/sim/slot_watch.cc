@@ -264,9 +264,10 @@ void SlotWatch::CheckHeld(uint64_t gid, shard::Slot slot, const Seen& now, uint6
   KDB_CHECK(newest <= rev, "slot {} has rev {}, ahead of its group {} with {}", slot, newest, gid,
             rev);
   if (shard::IsAbandoned(catalog_, gid)) return;
-  const Holder last = std::exchange(holders_[slot], {gid, now.record.epoch});
+  const Holder last = std::exchange(holders_[slot], {gid, now.record.epoch, MovesOf(slot)});
   if (last.gid == 0 || last.gid == gid || shard::IsAbandoned(catalog_, last.gid)) return;
   ++moved_;
+  ++holders_[slot].moves;
   const Seen& given = groups_[last.gid].slots[slot];
   KDB_CHECK(!given.record.held() && last.epoch < now.record.epoch,
             "slot {} has two owners: groups {} and {}", slot, last.gid, gid);

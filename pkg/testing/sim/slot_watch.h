@@ -62,6 +62,7 @@ class SlotWatch {
   uint64_t writes() const { return writes_; }
   // Changes of a slot's owner.
   uint64_t moved() const { return moved_; }
+  uint64_t MovesOf(shard::Slot slot) const { return holders_[slot].moves; }
   // Committed runs, and runs that lacked records. A write of the engine can hide a short one.
   uint64_t decisions() const { return decisions_; }
   uint64_t holds() const { return holds_; }
@@ -97,6 +98,7 @@ class SlotWatch {
   struct Holder {
     uint64_t gid = 0;
     uint64_t epoch = 0;
+    uint64_t moves = 0;  // of the slot so far
   };
 
   static absl::StatusOr<Seen> Read(const storage::Reader& state, shard::Slot slot);

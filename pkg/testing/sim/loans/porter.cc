@@ -133,6 +133,9 @@ void Porter::UseTwins() {
     const TtlWrite fresh{.slots = {}, .sent = world_.loop.Now(), .ttl = lasts};
     TtlWrite& write = stock_.twin_writes.try_emplace(value, fresh).first->second;
     write.ttl = std::min(write.ttl, lasts);
+    stock_.twin_moves.try_emplace(value,
+                                  std::vector{world_.slots.MovesOf(shard::SlotOf(twins[0])),
+                                              world_.slots.MovesOf(shard::SlotOf(twins[1]))});
     const std::string ttl = std::to_string(lasts.count());
     return Transaction({{"set", twins[0], value, "px", ttl}, {"set", twins[1], value, "px", ttl}},
                        {}, LeaveToCount);
@@ -149,8 +152,13 @@ void Porter::JudgeTwins(Troubles::Time began, const std::vector<resp::Reply>& va
   const auto written = stock_.twin_writes.find(values[1 - gone].text);
   // The guarantees: "a cross-shard transaction retries for at least 100 ms".
   const bool has_waited = world_.loop.Now() - began >= std::chrono::milliseconds(100);
-  if (!values[gone].text.empty() || !(has_waited || world_.log_times_parted) ||
-      written == stock_.twin_writes.end()) {
+  // They also say that a slot migration moves an expiry later.
+  const auto has_migrated = [&] {
+    return world_.slots.MovesOf(shard::SlotOf(stock_.twins[1 - gone])) !=
+           stock_.twin_moves.at(written->first)[1 - gone];
+  };
+  if (!values[gone].text.empty() || written == stock_.twin_writes.end() ||
+      !(has_waited || world_.log_times_parted || has_migrated())) {
     return world_.Problem(fmt::format("two keys that expire together differ: '{}' and '{}'",
                                       values[0].text, values[1].text));
   }

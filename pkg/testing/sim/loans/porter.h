@@ -40,6 +40,8 @@ struct Stock {
   std::string marker;  // exists once the shelves are filled
   bool filled = false;
   std::map<std::string, TtlWrite, std::less<>> twin_writes;  // by value; the shortest TTL of each
+  // By value: how often each twin's slot had migrated when the write was sent.
+  std::map<std::string, std::vector<uint64_t>, std::less<>> twin_moves;
 };
 
 // Not thread-safe.
