@@ -122,6 +122,18 @@ TEST_F(StandbyTest, AForcedPromotionDoesNotAskAStoreThatAlreadyHangs) {
   EXPECT_EQ(calls, 0);
 }
 
+TEST_F(StandbyTest, AForcedPromotionWithoutAPointWaitsForTheStore) {
+  BeginStandby();
+  LoseVolume();
+  replica_.before = [](std::string_view, std::string_view) {
+    return absl::UnavailableError("away");
+  };
+  ASSERT_TRUE(Request(catalog::Standby::FORCED).ok());
+  EXPECT_THAT(ProblemAfterWait(), HasSubstr("away"));
+  replica_.before = nullptr;
+  EXPECT_TRUE(PromotesTo(cluster_.Served()));
+}
+
 TEST_F(StandbyTest, ReportsTheFixedPointAfterARestart) {
   BeginStandby();
   const int64_t point_ms = Reached();

@@ -80,9 +80,10 @@ absl::StatusOr<Replayer::Outcome> Replayer::TakeStep() {
     if (!TakesNewest(role)) requested_ms_ = 0;
     if (TakesNewest(role) && requested_ms_ == 0) requested_ms_ = parts_.clock.WallMillis();
     // One more try of a store that hangs would delay a failover by half a minute.
-    const absl::Status advanced = TakesNewest(role) && StoreStaysAway()
-                                      ? last_try_
-                                      : Advance(TakesNewest(role) && role.allow_stale());
+    const bool gives_up =
+        TakesNewest(role) && StoreStaysAway() && MayPromote(role, last_try_).value_or(false);
+    const absl::Status advanced =
+        gives_up ? last_try_ : Advance(TakesNewest(role) && role.allow_stale());
     KDB_RETURN_IF_ERROR(Sync());
     KDB_ASSIGN_OR_RETURN(const bool promotes, MayPromote(role, advanced));
     if (!promotes) return advanced.ok() ? absl::StatusOr<Outcome>(Outcome::kAdvanced) : advanced;
