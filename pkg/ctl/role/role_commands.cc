@@ -62,6 +62,9 @@ std::string DemotedText(const catalog::Catalog& catalog) {
                      catalog.cluster_id(), rescue::FormatTime(demotion.final_ms()), next);
 }
 
+// People copy this number between two clusters, so it ends in two check digits.
+uint64_t NumberOfDemotion(uint64_t index) { return index * 100 + index % 97; }
+
 absl::Status RefuseUnsafeUndo(const catalog::Demotion& demotion) {
   if (demotion.successor().empty()) {
     return absl::FailedPreconditionError(
@@ -73,7 +76,7 @@ absl::Status RefuseUnsafeUndo(const catalog::Demotion& demotion) {
                   "with --successor-meta, so that it gives up this demotion. If you cannot "
                   "reach them from here, run `kdbctl promote --cancel --demotion {}` there. After "
                   "that, or if the successor is gone for good, use --accept-two-primaries",
-                  demotion.successor(), demotion.index()));
+                  demotion.successor(), NumberOfDemotion(demotion.index())));
 }
 
 std::string PromotionWait(const metapb::ListMovesReply& listing) {
@@ -94,7 +97,8 @@ std::string PromotionWait(const metapb::ListMovesReply& listing) {
 
 std::string StepsAfterPromotion(const Standby& standby) {
   if (standby.promotion() == Standby::DRILL) {
-    return "start a proxy, check the data, and delete this cluster";
+    return "start a proxy, and check the data. Then delete this cluster, unless it replaces a "
+           "demoted primary: in that case, start its archiver";
   }
   std::string steps = "start its proxies and its archiver, and point the clients at it";
   if (standby.promotion() != Standby::FORCED) return steps;
@@ -257,8 +261,14 @@ absl::Status RoleCommands::CancelPromotion() {
   catalog::RoleStep step;
   std::string renounced;
   if (args_.demotion != 0) {
+    const uint64_t index = args_.demotion / 100;
+    if (NumberOfDemotion(index) != args_.demotion || index == 0) {
+      return AsWrongCall(
+          absl::InvalidArgumentError("--demotion is mistyped: copy the number that kdbctl demote "
+                                     "--undo prints on the primary"));
+    }
     step.mutable_renounce()->set_primary(before.standby().primary());
-    step.mutable_renounce()->set_demotion(args_.demotion);
+    step.mutable_renounce()->set_demotion(index);
     KDB_RETURN_IF_ERROR(TakeRoleStep(meta_, step, options_.timeout).status());
     renounced = fmt::format(", and never uses demotion {} of cluster {}", args_.demotion,
                             before.standby().primary());

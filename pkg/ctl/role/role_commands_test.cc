@@ -210,9 +210,10 @@ TEST_F(RoleCommandsTest, AForcedPromotionAndADrillAskFirst) {
 
 TEST_F(RoleCommandsTest, ACancelGivesUpTheDemotionThatARefusedUndoNames) {
   east_.Script({Demoted(kWestId)});
-  EXPECT_THAT(Why(With({}).UndoDemotion()), HasSubstr("promote --cancel --demotion 7"));
+  EXPECT_THAT(Why(With({}).UndoDemotion()), HasSubstr("promote --cancel --demotion 707`"));
   east_.Script({Following("promotion: PLANNED")});
-  ASSERT_EQ(With({.demotion = 7}).CancelPromotion(), absl::OkStatus());
+  EXPECT_THAT(Why(With({.demotion = 7007}).CancelPromotion()), HasSubstr("mistyped"));
+  ASSERT_EQ(With({.demotion = 707}).CancelPromotion(), absl::OkStatus());
   EXPECT_THAT(east_.steps(),
               ElementsAre(std::string("renounce { primary: \"") + kWestId + "\" demotion: 7 }",
                           "promote { }"));
