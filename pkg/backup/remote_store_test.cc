@@ -354,7 +354,6 @@ TEST_F(RemoteStoreTest, AStandbysListingsDoNotGrowWithTheArchive) {
     old.chain_ms = old.first_ms;
     ASSERT_TRUE(repository_.Write(Repository::NameOf(old), backuppb::Marks()).ok());
   }
-  AddOtherLog();
   Pass(1);
   wide_store_.listed = 0;
   EXPECT_EQ(follower.After(last, false).value().point.mark.time_ms(), clock_.WallMillis());
