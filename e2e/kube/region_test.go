@@ -84,9 +84,10 @@ func (r *region) install(name string, options ...string) {
 		"--set=proxy.service.type=NodePort,deletionPolicy=Delete," + oneReplica}, options...)...)
 }
 
-func (r *region) installStandby(name string, options ...string) {
+func (r *region) installStandby(name string, primary *region, options ...string) {
 	r.Helper()
-	r.install(name, append(options, "--set-json=standby.store="+r.store, "--set=standby.scratch.size=1Gi")...)
+	r.install(name, append(options, "--set-json=standby.store="+r.store,
+		"--set-string=standby.scratch.size=1Gi,standby.clusterID="+primary.id("my"))...)
 }
 
 // change sets values of a release, and keeps the others.

@@ -14,7 +14,7 @@ func maintainStandby(e *env) {
 	e.run("kind", "load", "docker-image", next, "--name", e.cluster.Name)
 
 	e.inTwoRegions(2, func(west, east *region) {
-		east.installStandby("my", "--set=shards.replicas=3")
+		east.installStandby("my", west, "--set=shards.replicas=3")
 		east.awaitTrue("my", "Standby")
 		east.awaitWhole(pods)
 		east.awaitStatus("standby.primary", west.id("my"))
@@ -66,7 +66,7 @@ func switchOverAndBack(e *env) {
 		}
 		west.awaitReply(password, "OK", "acl", "setuser", "app", "on", ">secret", "~*", "+@all")
 		east.copyLogins(west)
-		east.installStandby("my", east.archive(), "--set=shards.count=2")
+		east.installStandby("my", west, east.archive(), "--set=shards.count=2")
 		east.awaitTrue("my", "Standby")
 		east.awaitStatus("standby.loginWarnings", "")
 
@@ -102,7 +102,7 @@ func switchOverAndBack(e *env) {
 		})
 		east.awaitTrue("my", "BackupHealthy")
 		west.copyLogins(east)
-		west.installStandby("my", "--set-string=standby.clusterID="+east.id("my"))
+		west.installStandby("my", east)
 		west.awaitTrue("my", "Standby")
 		east.fill("my", "east", 20)
 		keys := east.readKeys("my")
@@ -119,8 +119,8 @@ func switchOverAndBack(e *env) {
 func drillAndFailOver(e *env) {
 	e.inTwoRegions(1, func(west, east *region) {
 		keys := west.readKeys("my")
-		east.installStandby("my")
-		east.installStandby("drill")
+		east.installStandby("my", west)
+		east.installStandby("drill", west, east.archive(), "--set=backup.store.url=")
 		east.awaitCaughtUp() // so the archive has all keys
 		east.awaitTrue("drill", "Standby")
 		east.promote("drill", "Drill")
