@@ -120,7 +120,7 @@ func drillAndFailOver(e *env) {
 	e.inTwoRegions(1, func(west, east *region) {
 		keys := west.readKeys("my")
 		east.installStandby("my", west)
-		east.installStandby("drill", west, east.archive(), "--set=backup.store.url=")
+		east.installStandby("drill", west, east.archive(), "--set=backup.archive=false,backup.schedule=")
 		east.awaitCaughtUp() // so the archive has all keys
 		east.awaitTrue("drill", "Standby")
 		east.promote("drill", "Drill")
