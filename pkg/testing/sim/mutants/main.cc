@@ -51,7 +51,7 @@ Report RunProgram(const char* command, uint64_t seed) {
   return {};
 }
 
-// Returns null if the finder is a simulation.
+// Returns the shell command that starts the finder's tests, or null if it is a simulation.
 const char* UnitTestProgram(Finder finder) {
   switch (finder) {
     case Finder::kBackupTest:
@@ -89,16 +89,15 @@ Report RunFinder(const Mutant& mutant, const Scenario& scenario) {
   const Finder finder = mutant.finder;
   if (finder == Finder::kCluster) return sim::Run(scenario, false);
   if (const char* program = UnitTestProgram(finder); program != nullptr) {
-    const std::string command =
-        fmt::format("exec '{}' '--gtest_filter={}'", program, mutant.found_by);
+    const std::string command = fmt::format("{} '--gtest_filter={}'", program, mutant.found_by);
     return RunProgram(command.c_str(), scenario.seed);
   }
   if (finder == Finder::kLease) {
-    return RunProgram("exec '" KDB_RAFT_TEST "' '--gtest_filter=LeaseSim*'", scenario.seed);
+    return RunProgram(KDB_RAFT_TEST " '--gtest_filter=LeaseSim*'", scenario.seed);
   }
-  return RunProgram(finder == Finder::kCore
-                        ? "exec '" KDB_RAFT_TEST "' '--gtest_filter=SimulationTest.*'"
-                        : "exec '" KDB_DETERMINISM_TEST "' '--gtest_filter=*ReplicasAgree'",
+  return RunProgram(finder == Finder::kCore ? KDB_RAFT_TEST " '--gtest_filter=SimulationTest.*'"
+                                            : KDB_DETERMINISM_TEST
+                        " '--gtest_filter=*ReplicasAgree'",
                     scenario.seed);
 }
 
