@@ -33,7 +33,6 @@ std::optional<Standby> ParseStandby(const kube::Json& spec) {
                   .fence_region = kube::TextAt(spec, "/fenceStore/region"),
                   .promotion = ParsePromotion(kube::PartAt(spec, "/promote"))};
   if (!standby.pods.store.IsSet()) return std::nullopt;
-  standby.pods.scratch_class = kube::TextAt(spec, "/scratch/className");
   return standby;
 }
 

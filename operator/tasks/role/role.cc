@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "absl/strings/match.h"
 #include "operator/resources/backup.h"
 #include "operator/resources/names.h"
 #include "operator/tasks/jobs.h"
@@ -25,8 +24,7 @@ bool OwnsPods(const Scope& scope, const kube::Kind& kind, const std::string& nam
 bool WasPromotedForOther(const Scope& scope) {
   const std::optional<api::Standby>& wanted = scope.cluster.standby;
   return scope.catalog && scope.catalog->standby().promoted() && wanted &&
-         !wanted->primary.empty() &&
-         !absl::EqualsIgnoreCase(wanted->primary, scope.catalog->standby().primary()) &&
+         !wanted->primary.empty() && wanted->primary != scope.catalog->standby().primary() &&
          !kube::At<bool>(scope.cluster.status, "/standby/promoted", false);
 }
 
