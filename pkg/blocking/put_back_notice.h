@@ -31,7 +31,7 @@ class PutBackNotice {
   const size_t receiver_;
   bool given_ = false;
   std::vector<std::weak_ptr<const Request>> requests_;
-  size_t forget_at_ = 0;  // this many requests
+  size_t forget_at_ = 0;  // Cover drops the ended requests at this count
 };
 
 }  // namespace kdb::blocking

@@ -137,7 +137,7 @@ class IoThread {
 
   // As in ShardWatch.
   bool cut_off() const { return shared_.shards.cut_off(); }
-  // As RefusalOf, for this thread's catalog.
+  // Returns what RefusalOf says of this thread's catalog.
   std::string_view refusal() const { return refusal_; }
   ClientGate& gate() { return gate_; }
   routing::Router& router() { return *router_; }

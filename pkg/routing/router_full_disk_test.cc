@@ -21,8 +21,7 @@ TEST_F(RouterFullDisk, AFullDiskAnswersOomAndKeepsTheNumber) {
   auto replies = TakeReplies();
   ASSERT_EQ(replies.size(), 1u);
   EXPECT_THAT(replies[0], HasSubstr("incr n: -OOM"));
-  // What comes next goes under the number that was not used; an empty batch may have asked before
-  // it.
+  // The next write gets the unused number. An empty batch may try that number first.
   Send("incr m");
   RunFor(500 * kMs);
   size_t last = link.writes.size() - 1;

@@ -73,7 +73,7 @@ class ArchiveFollower {
   const Clock& clock_;
   std::map<std::string, backuppb::Marks> marks_;  // by name: those that end after the last point
   std::optional<int64_t> list_from_ms_;           // no object that begins earlier has a newer mark
-  int64_t passed_over_ms_ = 0;  // of the newest mark that has fallen short of a final point
+  int64_t passed_over_ms_ = 0;  // the marks up to this time fall short of a final point
   int64_t stuck_at_ms_ = 0;     // an object was last missing after the point of this time
   Clock::Duration stuck_since_{0};
 };

@@ -67,7 +67,7 @@ class Replayer {
   Clock::Duration advanced_at_ = started_at_;
   Clock::Duration decided_at_ = started_at_;  // of the last try without an error that may pass
   Clock::Duration tried_at_ = started_at_;
-  absl::Status last_try_;     // of adopting the next point
+  absl::Status last_try_;     // AdoptNextPoint returned it
   int64_t requested_ms_ = 0;  // when this run first saw the request for promotion; 0: there is none
 
   mutable Mutex mu_;
