@@ -136,6 +136,7 @@ def check_writes(test: Test, east: Standby, writers: list[Writer], keys: int) ->
                                   "errors": sum(writer.errors for writer in writers), "lost": lost}
         if lost:
             raise DataLost(f"{lost} keys lack their last acknowledged value")
+        expect("errors other than -READONLY", test.summary["writes"]["errors"], 0)
         expect("the number of keys", client.run("DBSIZE"), b":%d" % (keys + 2))
 
 
