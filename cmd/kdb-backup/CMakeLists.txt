@@ -8,6 +8,8 @@ endif()
 target_link_libraries(kdb_backup_verbs PUBLIC kdb_backup kdb_follow kdb_migrate kdb_process kdb_rocks nlohmann_json::nlohmann_json)
 add_executable(kdb-backup main.cc)
 target_link_libraries(kdb-backup PRIVATE kdb_backup_verbs kdb_config CLI11::CLI11)
+# With glibc, the short-lived threads of a replay keep their freed memory, and a standby takes three times as much.
+kdb_use_allocator(kdb-backup)
 set_property(SOURCE main.cc APPEND PROPERTY COMPILE_DEFINITIONS KDB_VERSION="${PROJECT_VERSION}")
 # It only parses arguments, and CLI11 takes long to optimize.
 target_compile_options(kdb-backup PRIVATE -O0)
