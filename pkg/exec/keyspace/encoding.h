@@ -64,7 +64,7 @@ struct Head {
   bool apart() const { return generation != 0; }
   // Whether the payload is a tree's root. Other values are bytes, in the head or in chunks.
   bool is_tree() const { return type != Type::kString && type != Type::kDocument; }
-  // Of a value that is no tree.
+  // Only a value that is no tree has a length.
   size_t length() const { return apart() ? bytes_apart : payload.size(); }
 };
 

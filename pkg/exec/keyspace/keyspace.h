@@ -31,7 +31,7 @@ class Entry {
   const Head& head() const { return head_; }
   bool is_string() const { return head_.type == Type::kString; }
   bool is_tree() const { return head_.is_tree(); }
-  // Of a string or a document; 0 of a key that was not found.
+  // Returns the bytes of a string or a document, or 0 if the key was not found.
   size_t length() const { return found_ ? head_.length() : 0; }
   Partition partition() const { return partition_; }
 
