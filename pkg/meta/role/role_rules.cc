@@ -140,14 +140,12 @@ absl::StatusOr<bool> FinishPromotion(Standby& standby) {
   return true;
 }
 
-// A drill never succeeds the primary, so a drilled cluster can still renounce.
+// A drilled cluster may have taken over from a demoted primary, so it cannot renounce either.
 absl::StatusOr<bool> Renounce(const RoleStep::Renounce& step, Standby& standby) {
   if (standby.primary() != step.primary()) {
     return RoleRefusal(fmt::format("this standby follows cluster {}", standby.primary()));
   }
-  if (standby.point_ms() != 0 && standby.promotion() != Standby::DRILL) {
-    return RoleRefusal("the successor is already promoted");
-  }
+  if (standby.point_ms() != 0) return RoleRefusal("the successor is already promoted");
   if (step.demotion() <= standby.renounced()) return false;
   standby.set_renounced(step.demotion());
   return true;

@@ -107,6 +107,13 @@ TEST_F(RoleRulesTest, OnlyAFenceDemotesDuringARescue) {
   EXPECT_TRUE(catalog().demotion().fenced());
 }
 
+TEST_F(RoleRulesTest, ADrilledClusterGivesUpNoDemotion) {
+  ASSERT_EQ(Do("role follow { primary: 'c0' }"), "");
+  ASSERT_EQ(Do("role promote { promotion: DRILL }"), "");
+  ASSERT_EQ(Do("role fix_point { promotion: DRILL time_ms: 5 }"), "");
+  EXPECT_THAT(Do("role renounce { primary: 'c0' demotion: 40 }"), HasSubstr("already promoted"));
+}
+
 TEST_F(RoleRulesTest, AStandbyTakesOnlyWhatItsReplayerNeeds) {
   ASSERT_EQ(Do("role follow { primary: 'c0' }"), "");
   EXPECT_EQ(Join(1) + Join(2) + Proto("set_balance { on: true pin: 1 }"), "");
