@@ -66,9 +66,9 @@ void Cli::AddPromote(CLI::App& app) {
   promote
       ->add_option("--demotion", role_.demotion,
                    "Also give up this demotion of the primary, so that it can be undone. A refused "
-                   "demote --undo prints the number")
+                   "demote --undo prints the number, and the successor's id for --cluster")
       ->check(CLI::PositiveNumber)
-      ->needs(cancel);
+      ->needs(cancel, promote->get_option("--cluster"));
   promote->add_flag("-y,--yes", role_.yes, "Confirm without the question at a terminal");
 }
 

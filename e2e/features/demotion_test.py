@@ -13,15 +13,12 @@ from e2e.harness.backups import Archive, EmptyServers, Tool, expect_keys, keys_o
 from e2e.harness.cluster import Failure, die_with_parent, wait_for
 from e2e.harness.redis_client import Client, ErrorReply, command
 from e2e.harness.secure_cluster import SecureCluster
+from e2e.harness.standbys import await_serving, is_readonly
 from e2e.harness.two_groups import OK, CheckingClient, await_groups, await_rounds, expect, slot_of
 
 FENCER = "0f8fad5b-d9cb-469f-a165-70867728950e"
 # A killed leader causes these.
 PASSING_ERRORS = (b"-TIMEOUT", b"-UNKNOWN", b"-TRYAGAIN", b"-CLUSTERDOWN")
-
-
-def is_readonly(reply):
-    return isinstance(reply, ErrorReply) and reply.startswith(b"-READONLY")
 
 
 class Writer:
@@ -56,18 +53,6 @@ def refused(cluster, words, *args):
 
 def status(cluster):
     return json.loads(cluster.ctl_until_done("--json", "status"))
-
-
-def await_serving(cluster, serving):
-    def all_agree():
-        for port in cluster.redis_ports():
-            with Client(port, cluster.reply_s) as client:
-                replies = client.pipeline([("DEL", "{near}none"), ("DEL", "{far}none")])
-            if not all(reply == b":0" if serving else is_readonly(reply) for reply in replies):
-                return False
-        return True
-
-    wait_for("service" if serving else "-READONLY", all_agree, 60, step=0.1)
 
 
 def demote_under_load(test, cluster):

@@ -3,6 +3,7 @@
 import concurrent.futures
 import contextlib
 import json
+import re
 import shutil
 import threading
 import time
@@ -11,7 +12,7 @@ from e2e.harness import instrumented, run
 from e2e.harness.backups import Archive, Tool, expect_keys, fill, keys_of, rest_of
 from e2e.harness.cluster import Cluster, Failure, wait_for
 from e2e.harness.redis_client import ErrorReply
-from e2e.harness.standbys import Standby
+from e2e.harness.standbys import Standby, await_serving
 from e2e.harness.two_groups import OK, CheckingClient, await_groups, await_rounds, expect, slot_of
 
 
@@ -78,6 +79,22 @@ def check_refusals(test, tool, west, east):
     tool.refused("is not a standby of cluster", "standby", "--meta", meta, f"--group=1={servers}", "--scratch", test.work / "other")
 
 
+def call_off(west, east):
+    """Takes the steps for clusters that cannot reach each other."""
+    west.ctl_until_done("demote", "--successor", east.status()["cluster"], "--yes", timeout=120)
+    east.catch_up()
+    advice = re.search("`kdbctl (promote --cancel .*?)`", west.ctl("demote", "--undo").stderr)
+    if not advice:
+        raise Failure("the refused undo names no command for the successor")
+    cancel = advice[1].split()
+    elsewhere = west.ctl(*cancel)
+    expect(f"the command on another cluster: {elsewhere.stderr}", (elsewhere.returncode, cancel[-1] in elsewhere.stderr), (1, True))
+    expect("the exit code without --cluster", west.ctl(*cancel[:-2]).returncode, 2)
+    east.ctl(*cancel)
+    west.ctl_until_done("demote", "--undo", "--accept-two-primaries")
+    await_serving(west, True)
+
+
 def drill_and_fail_over(test, stack, store, east, keys):
     tool = Tool(test, store, east.meta)
     archive = stack.enter_context(Archive(tool))
@@ -125,6 +142,7 @@ def standby(test):
                 east = stack.enter_context(Standby(test, "east", (3, 1, 1), tool, primary))
                 east.catch_up()
                 check_refusals(test, tool, west, east)
+                call_off(west, east)
                 with CheckingClient(west) as client:
                     fill(client, 300)
                     keys, rest = keys_of(client), rest_of(client)

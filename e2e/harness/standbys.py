@@ -1,4 +1,4 @@
-"""A standby on empty servers, with its replayer."""
+"""A standby on empty servers, with its replayer, and the replies of a demoted primary."""
 
 import json
 import subprocess
@@ -7,7 +7,25 @@ from typing import Any, Optional, Sequence
 
 from e2e.harness import Test, instrumented
 from e2e.harness.backups import EmptyServers, Tool
-from e2e.harness.cluster import Failure, die_with_parent, free_ports, metric, wait_for
+from e2e.harness.cluster import Cluster, Failure, die_with_parent, free_ports, metric, wait_for
+from e2e.harness.redis_client import Client, ErrorReply
+
+
+def is_readonly(reply: Any) -> bool:
+    return isinstance(reply, ErrorReply) and reply.startswith(b"-READONLY")
+
+
+def await_serving(cluster: Cluster, serving: bool) -> None:
+    """Returns when all proxies serve the tags near and far, or when all refuse them."""
+    def all_agree() -> bool:
+        for port in cluster.redis_ports():
+            with Client(port, cluster.reply_s) as client:
+                replies = client.pipeline([("DEL", "{near}none"), ("DEL", "{far}none")])
+            if not all(reply == b":0" if serving else is_readonly(reply) for reply in replies):
+                return False
+        return True
+
+    wait_for("service" if serving else "-READONLY", all_agree, 60, step=0.1)
 
 
 class Standby(EmptyServers):

@@ -71,12 +71,12 @@ absl::Status RefuseUnsafeUndo(const catalog::Demotion& demotion) {
         "a cluster that was restored from the final recovery point may already serve; nothing was "
         "changed. If you are sure that none does, add --accept-two-primaries");
   }
-  return absl::FailedPreconditionError(
-      fmt::format("the successor {} may already serve; nothing was changed. Name its meta servers "
-                  "with --successor-meta, so that it gives up this demotion. If you cannot "
-                  "reach them from here, run `kdbctl promote --cancel --demotion {}` there. After "
-                  "that, or if the successor is gone for good, use --accept-two-primaries",
-                  demotion.successor(), NumberOfDemotion(demotion.index())));
+  return absl::FailedPreconditionError(fmt::format(
+      "the successor {0} may already serve; nothing was changed. Name its meta servers "
+      "with --successor-meta, so that it gives up this demotion. If you cannot "
+      "reach them from here, run `kdbctl promote --cancel --demotion {1} --cluster {0}` "
+      "there. After that, or if the successor is gone for good, use --accept-two-primaries",
+      demotion.successor(), NumberOfDemotion(demotion.index())));
 }
 
 std::string PromotionWait(const metapb::ListMovesReply& listing) {

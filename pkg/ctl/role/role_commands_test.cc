@@ -210,7 +210,8 @@ TEST_F(RoleCommandsTest, AForcedPromotionAndADrillAskFirst) {
 
 TEST_F(RoleCommandsTest, ACancelGivesUpTheDemotionThatARefusedUndoNames) {
   east_.Script({Demoted(kWestId)});
-  EXPECT_THAT(Why(With({}).UndoDemotion()), HasSubstr("promote --cancel --demotion 707`"));
+  EXPECT_THAT(Why(With({}).UndoDemotion()),
+              HasSubstr(std::string("promote --cancel --demotion 707 --cluster ") + kWestId + "`"));
   east_.Script({Following("promotion: PLANNED")});
   EXPECT_THAT(Why(With({.demotion = 7007}).CancelPromotion()), HasSubstr("mistyped"));
   ASSERT_EQ(With({.demotion = 707}).CancelPromotion(), absl::OkStatus());
