@@ -56,12 +56,19 @@ absl::Status DemotionWatch::FollowFences(const catalog::Catalog& catalog) {
     // An object of another name is no fence, and must not hide one.
     const absl::StatusOr<std::string> id = shard::ParseClusterId(name);
     if (!id.ok() || *id == catalog.cluster_id()) continue;
-    // Meta must know of the successor's fence, so that an undo voids it.
-    if (catalog.has_demotion() && *id != catalog.demotion().successor()) continue;
     if (std::ranges::binary_search(catalog.voided(), *id)) {
       if (!ignored_.insert(*id).second) continue;
       parts_.logger->warn("cluster {} was promoted, but kdbctl demote --undo has voided its fence",
                           *id);
+      continue;
+    }
+    // Meta must know of the successor's fence, so that an undo voids it.
+    if (catalog.has_demotion() && *id != catalog.demotion().successor()) {
+      if (!ignored_.insert(*id).second) continue;
+      parts_.logger->warn(
+          "cluster {} was promoted by force, but this cluster is demoted for another successor: "
+          "keep clients on one of them",
+          *id);
       continue;
     }
     parts_.logger->warn("cluster {} was promoted by force, so this cluster is demoted", *id);

@@ -51,7 +51,7 @@ class DemotionWatch {
   Clock::Duration notes_quiet_until_{0};
   Clock::Duration reports_quiet_until_{0};
   Clock::Duration fences_quiet_until_{0};
-  std::set<std::string> ignored_;  // the voided fences that the log has named
+  std::set<std::string> ignored_;  // the log has said why these fences have no effect
 };
 
 }  // namespace kdb::backup

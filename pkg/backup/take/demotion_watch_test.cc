@@ -167,6 +167,7 @@ TEST_F(DemotionWatchTest, ADemotedClusterFollowsOnlyTheFenceOfItsSuccessor) {
   ASSERT_EQ(WriteFence(repository_, "00000000-0000-4000-8000-00000000000a"), absl::OkStatus());
   StepAfterUpload();
   EXPECT_THAT(cluster_.role_steps, IsEmpty());
+  EXPECT_THAT(log_.str(), HasSubstr("000a was promoted by force, but this cluster is demoted"));
   ASSERT_EQ(WriteFence(repository_, kSuccessor), absl::OkStatus());
   StepAfterUpload();
   ASSERT_EQ(cluster_.role_steps.size(), 1);
