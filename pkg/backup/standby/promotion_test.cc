@@ -160,6 +160,39 @@ TEST_F(StandbyTest, AForcedPromotionOutlastsAShortOutageOfTheStore) {
   EXPECT_TRUE(PromotesTo(cluster_.Served()));
 }
 
+TEST_F(StandbyTest, AForcedPromotionCountsAnOutageFromItsFirstError) {
+  BeginStandby();
+  Pass(3);
+  Replicate();
+  clock_.Advance(Replayer::kForcedPatience);  // as if the last changes had been sent slowly
+  replica_.before = [](std::string_view, std::string_view) {
+    return absl::UnavailableError("503");
+  };
+  ASSERT_TRUE(Request(catalog::Standby::FORCED).ok());
+  EXPECT_EQ(StepUntilIdle(), Outcome::kWaits);
+  replica_.before = nullptr;
+  EXPECT_TRUE(PromotesTo(cluster_.Served()));
+}
+
+TEST_F(StandbyTest, AForcedPromotionOutlastsOneErrorInALongRestore) {
+  BeginStandby();
+  Write(1, "unarchived", 3);
+  cluster_.group(1).cut = End(1);
+  Pass(4);
+  ASSERT_NE(BackUpIfNeeded(), "");
+  Pass(3);
+  Replicate();
+  int pieces = 0;
+  replica_.before = [&](std::string_view op, std::string_view name) {
+    if (op != "get" || name.find("/pieces/") == name.npos) return absl::OkStatus();
+    if (++pieces == 1) clock_.Advance(Replayer::kForcedPatience);
+    return pieces == 2 ? absl::UnavailableError("503") : absl::OkStatus();
+  };
+  EXPECT_TRUE(ForcedGives(cluster_.Served()));
+  EXPECT_GT(pieces, 2);
+  replica_.before = nullptr;
+}
+
 TEST_F(StandbyTest, ADrillLeavesNoFence) {
   BeginStandby();
   ASSERT_TRUE(Request(catalog::Standby::DRILL).ok());

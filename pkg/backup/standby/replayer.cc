@@ -45,6 +45,8 @@ Replayer::Replayer(const Parts& parts, ReplayOptions replay)
     const uint64_t percent = std::min<uint64_t>(100, done * 100 / std::max<uint64_t>(total, 1));
     NoteActivity(fmt::format("{}: {}%", activity, percent));
     print(activity, done, total);
+    // A long restore that ends in a first error is no long outage.
+    if (!MayPass(last_try_)) failing_since_ = parts_.clock.Monotonic();
   };
 }
 
@@ -103,18 +105,18 @@ absl::Status Replayer::Sync() {
 }
 
 absl::Status Replayer::Advance(bool allow_stale) {
-  if (absl::IsDataLoss(last_try_) && parts_.clock.Monotonic() < decided_at_ + kPauseAfterDamage) {
+  if (absl::IsDataLoss(last_try_) && parts_.clock.Monotonic() < tried_at_ + kPauseAfterDamage) {
     return last_try_;
   }
+  if (!MayPass(last_try_)) failing_since_ = parts_.clock.Monotonic();
   last_try_ = AdoptNextPoint(allow_stale);
   tried_at_ = parts_.clock.Monotonic();
-  if (!MayPass(last_try_)) decided_at_ = tried_at_;
   if (last_try_.ok()) advanced_at_ = tried_at_;
   return last_try_;
 }
 
 bool Replayer::StoreStaysAway() const {
-  return MayPass(last_try_) && tried_at_ >= decided_at_ + kForcedPatience;
+  return MayPass(last_try_) && tried_at_ >= failing_since_ + kForcedPatience;
 }
 
 absl::Status Replayer::AdoptNextPoint(bool allow_stale) {

@@ -65,9 +65,9 @@ class Replayer {
   const Clock::Duration started_at_ = parts_.clock.Monotonic();
   const bool found_unsent_changes_ = mirror_.HasUnsentChanges();
   Clock::Duration advanced_at_ = started_at_;
-  Clock::Duration decided_at_ = started_at_;  // of the last try without an error that may pass
-  Clock::Duration tried_at_ = started_at_;
-  absl::Status last_try_;     // AdoptNextPoint returned it
+  Clock::Duration tried_at_ = started_at_;       // the last try ended then
+  Clock::Duration failing_since_ = started_at_;  // all later tries met errors that may pass
+  absl::Status last_try_;                        // AdoptNextPoint returned it
   int64_t requested_ms_ = 0;  // when this run first saw the request for promotion; 0: there is none
 
   mutable Mutex mu_;
