@@ -7,8 +7,10 @@
 #include <cerrno>
 #include <cstdlib>
 #include <system_error>
+#include <utility>
 #include <vector>
 
+#include "pkg/backup/standby/copy_memory.h"
 #include "pkg/base/random.h"
 #include "pkg/base/status.h"
 #include "pkg/rocks/damaged_engine.h"
@@ -20,8 +22,15 @@ namespace {
 constexpr std::string_view kPrefix = "kdb-backup-scratch-";
 constexpr rocks::Options kScratchEngine{.block_cache_bytes = 32 << 20, .memtable_bytes = 16 << 20};
 constexpr size_t kScratchBufferBytes = 48 << 20;
+constexpr rocks::Options kCopyEngine{.block_cache_bytes = 8 << 20, .memtable_bytes = 16 << 20};
+constexpr size_t kCopyBufferBytes = 12 << 20;
 
 }  // namespace
+
+struct Scratch::Sizes {
+  rocks::Options engine;
+  size_t buffer_bytes = 0;
+};
 
 absl::StatusOr<std::unique_ptr<Scratch>> Scratch::Open(const Invocation& run) {
   const BackupFlags& flags = run.flags();
@@ -39,13 +48,18 @@ absl::StatusOr<std::unique_ptr<Scratch>> Scratch::Open(const Invocation& run) {
   KDB_ASSIGN_OR_RETURN(scratch->lock_, scratch->fs_->Lock(dir + "/lock"));
   KDB_RETURN_IF_ERROR(CreateDirs(*scratch->fs_, dir + "/replay"));
   scratch->options_.dir = dir + "/replay/state";
-  scratch->SetOptions(run, /*divisor=*/1);
+  scratch->SetOptions(run, [] { return Sizes{kScratchEngine, kScratchBufferBytes}; });
   return scratch;
 }
 
-std::unique_ptr<Scratch> Scratch::ForStandby(const Invocation& run) {
+std::unique_ptr<Scratch> Scratch::ForStandby(const Invocation& run, std::function<int()> copies) {
   std::unique_ptr<Scratch> scratch(new Scratch());
-  scratch->SetOptions(run, /*divisor=*/4);
+  scratch->SetOptions(run, [copies = std::move(copies)] {
+    const size_t divisor = backup::CopyMemoryDivisor(copies());
+    return Sizes{{.block_cache_bytes = kCopyEngine.block_cache_bytes / divisor,
+                  .memtable_bytes = kCopyEngine.memtable_bytes / divisor},
+                 kCopyBufferBytes / divisor};
+  });
   return scratch;
 }
 
@@ -69,15 +83,13 @@ absl::Status Scratch::RemoveLeftovers(const std::string& parent) {
   return absl::OkStatus();
 }
 
-void Scratch::SetOptions(const Invocation& run, uint64_t divisor) {
+void Scratch::SetOptions(const Invocation& run, std::function<Sizes()> sizes) {
   using OpenedEngine = absl::StatusOr<std::unique_ptr<storage::Engine>>;
-  options_.open_engine = [this, divisor](const std::string& dir) -> OpenedEngine {
-    rocks::Options sizes = kScratchEngine;
-    sizes.block_cache_bytes /= divisor;
-    KDB_ASSIGN_OR_RETURN(auto engine, rocks::OpenRocksEngine(*fs_, dir, sizes));
-    return storage::NewBufferedEngine(
-        std::move(engine), {.bytes = kScratchBufferBytes / divisor, .seed = SystemSeed()},
-        *writer_);
+  options_.open_engine = [this, sizes = std::move(sizes)](const std::string& dir) -> OpenedEngine {
+    const Sizes now = sizes();
+    KDB_ASSIGN_OR_RETURN(auto engine, rocks::OpenRocksEngine(*fs_, dir, now.engine));
+    return storage::NewBufferedEngine(std::move(engine),
+                                      {.bytes = now.buffer_bytes, .seed = SystemSeed()}, *writer_);
   };
   options_.any_architecture = run.flags().any_architecture;
   options_.allow_mismatch = run.flags().allow_mismatch;

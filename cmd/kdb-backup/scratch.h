@@ -1,7 +1,8 @@
 // The directory in which groups are replayed, and the engine that opens them there.
 #pragma once
 
-#include <cstdint>
+#include <cstddef>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -18,8 +19,8 @@ class Scratch {
   // Makes a private directory below --scratch, and removes those that killed runs have left there.
   static absl::StatusOr<std::unique_ptr<Scratch>> Open(const Invocation& run);
   // For a standby, which keeps its own directory, and has all groups open at once. So the options
-  // name no directory, and each engine gets less memory.
-  static std::unique_ptr<Scratch> ForStandby(const Invocation& run);
+  // name no directory, and each engine gets less memory. `copies` returns the number of groups.
+  static std::unique_ptr<Scratch> ForStandby(const Invocation& run, std::function<int()> copies);
   ~Scratch();
 
   const backup::ReplayOptions& options() const { return options_; }
@@ -27,10 +28,12 @@ class Scratch {
   absl::StatusOr<std::unique_ptr<storage::Engine>> OpenDamaged(const std::string& dir);
 
  private:
+  struct Sizes;
+
   Scratch() = default;
   absl::Status RemoveLeftovers(const std::string& parent);
-  // Each engine gets caches and a write buffer of the usual size, divided by `divisor`.
-  void SetOptions(const Invocation& run, uint64_t divisor);
+  // It calls `sizes` for each engine that is opened.
+  void SetOptions(const Invocation& run, std::function<Sizes()> sizes);
 
   const std::unique_ptr<FileSystem> fs_ = NewPosixFileSystem();
   const std::unique_ptr<Executor> writer_ = NewThreadExecutor("write-buffer");

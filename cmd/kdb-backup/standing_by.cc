@@ -109,10 +109,12 @@ absl::Status StandbyVerb(Invocation& run) {
     KDB_ASSIGN_OR_RETURN(
         http, obs::AdminHttp::Start(run.flags().http, run.metrics(), {fine, fine, fine}));
   }
-  const std::unique_ptr<Scratch> scratch = Scratch::ForStandby(run);
+  const std::unique_ptr<FileSystem> fs = NewPosixFileSystem();
+  KDB_ASSIGN_OR_RETURN(const auto volume,
+                       backup::StandbyVolume::Open(*fs, run.flags().scratch + "/kdb-standby"));
+  const std::unique_ptr<Scratch> scratch =
+      Scratch::ForStandby(run, [&volume] { return volume->state().copies_size(); });
   const backup::ReplayOptions& replay = scratch->options();
-  KDB_ASSIGN_OR_RETURN(const auto volume, backup::StandbyVolume::Open(
-                                              replay.fs, run.flags().scratch + "/kdb-standby"));
   backup::RpcStandbyCluster cluster(options);
   KDB_RETURN_IF_ERROR(FindOrBootstrap(run, *volume, replay, cluster));
   if (!cluster.role().promoted()) KDB_RETURN_IF_ERROR(RunReplayer(run, *volume, replay, cluster));

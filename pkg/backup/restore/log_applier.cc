@@ -16,27 +16,20 @@
 #include "pkg/shard/database.h"
 
 namespace kdb::backup {
-namespace {
-
-// Only a standby takes notes. These hold about 280,000 records with short keys.
-constexpr size_t kMaxNoteBytes = 32 << 20;
-
-}  // namespace
 
 absl::StatusOr<std::unique_ptr<LogApplier>> LogApplier::Open(const catalog::Catalog& catalog,
                                                              uint64_t gid, storage::Engine& engine,
                                                              bool compare_hashes,
                                                              const kv::Rules& rules,
-                                                             size_t op_memory) {
+                                                             size_t op_memory, size_t note_bytes) {
   catalog::BirthCertificate birth;
   birth.set_cluster_id(catalog.cluster_id());
   birth.set_gid(gid);
   *birth.mutable_hash_seed() = catalog.hash_seed();
   std::unique_ptr<LogApplier> applier(new LogApplier());
-  const kv::ShardOptions options{
-      .rules = rules,
-      .local = {.op_memory = op_memory, .max_dirty_bytes = kMaxNoteBytes},
-      .opens_damaged_slots = true};
+  const kv::ShardOptions options{.rules = rules,
+                                 .local = {.op_memory = op_memory, .max_dirty_bytes = note_bytes},
+                                 .opens_damaged_slots = true};
   KDB_ASSIGN_OR_RETURN(applier->state_,
                        kv::ShardState::Open(options, birth, engine, applier->metrics_));
   if (applier->index() == 0) return applier;

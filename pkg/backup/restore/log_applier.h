@@ -19,12 +19,10 @@ class LogApplier final : private hashcheck::HashListener {
  public:
   // `engine` holds a checkpoint of the group or nothing, and outlives the applier. Only the test
   // of determinism passes other `rules`. Below kDigestLevel, hashes are always compared, and expiry
-  // steps have `op_memory` until the first stamp.
-  static absl::StatusOr<std::unique_ptr<LogApplier>> Open(const catalog::Catalog& catalog,
-                                                          uint64_t gid, storage::Engine& engine,
-                                                          bool compare_hashes,
-                                                          const kv::Rules& rules = {},
-                                                          size_t op_memory = SIZE_MAX);
+  // steps have `op_memory` until the first stamp. `note_bytes` limits the memory of dirty().
+  static absl::StatusOr<std::unique_ptr<LogApplier>> Open(
+      const catalog::Catalog& catalog, uint64_t gid, storage::Engine& engine, bool compare_hashes,
+      const kv::Rules& rules = {}, size_t op_memory = SIZE_MAX, size_t note_bytes = 0);
 
   // Compares the state with each of these marks when it reaches their index. They are in order.
   void Expect(std::span<const backuppb::GroupMark> marks);

@@ -8,6 +8,7 @@
 #include "pkg/backup/final_marks.h"
 #include "pkg/backup/inventory.h"
 #include "pkg/backup/marks.h"
+#include "pkg/backup/standby/copy_memory.h"
 #include "pkg/backup/stored_log.h"
 #include "pkg/backup/time_text.h"
 #include "pkg/base/damage.h"
@@ -24,9 +25,10 @@ bool LacksObject(const absl::Status& status) {
 }
 
 bool HasManyWrites(const backuppb::Mark& from, const backuppb::Mark& to) {
-  return std::ranges::any_of(to.groups(), [&from](const backuppb::GroupMark& group) {
+  const uint64_t most = ArchiveFollower::kMostWritesInStep / CopyMemoryDivisor(to.groups_size());
+  return std::ranges::any_of(to.groups(), [&from, most](const backuppb::GroupMark& group) {
     const backuppb::GroupMark* before = FindMark(from, group.gid());
-    return before != nullptr && group.rev() > before->rev() + ArchiveFollower::kMostWritesInStep;
+    return before != nullptr && group.rev() > before->rev() + most;
   });
 }
 

@@ -28,7 +28,8 @@ struct NextPoint {
 class ArchiveFollower {
  public:
   // A step covers at most this much time and this many writes of a group, or else one point. So its
-  // notes usually fit into memory; a slot whose notes do not is sent as a whole.
+  // notes usually fit into memory; a slot whose notes do not is sent as a whole. The number of
+  // writes shrinks with the memory of a copy (copy_memory.h).
   static constexpr std::chrono::seconds kLongestStep{30};
   static constexpr uint64_t kMostWritesInStep = 50'000;
   // After this long without a needed object, a newer backup takes the place of the log.

@@ -87,6 +87,7 @@ class StandbyTest : public RoundsTest {
     ReplayOptions options{.fs = *disk_, .dir = {}, .open_engine = {}, .logger = replay_.logger};
     options.open_engine =
         [this](const std::string& dir) -> absl::StatusOr<std::unique_ptr<storage::Engine>> {
+      opened_.insert(dir);
       return storage::OpenMemoryEngine(*disk_, dir);
     };
     replayer_ = std::make_unique<Replayer>(
@@ -159,6 +160,7 @@ class StandbyTest : public RoundsTest {
   MemoryFileSystem files_;
   FaultPlan faults_;
   const std::unique_ptr<FileSystem> disk_ = NewFaultFileSystem(files_, faults_);
+  std::multiset<std::string> opened_;  // has an engine's directory once for each opening
   std::unique_ptr<StandbyVolume> volume_;
   std::unique_ptr<Replayer> replayer_;
 };

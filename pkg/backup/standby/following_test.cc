@@ -1,4 +1,5 @@
 // The replayer follows the archive through late objects, migrations, gaps and restarts.
+#include "pkg/backup/standby/copy_memory.h"
 #include "pkg/backup/standby/fixture_test.h"
 
 namespace kdb::backup {
@@ -133,6 +134,38 @@ TEST_F(StandbyTest, RestoresAGroupThatGetsItsFirstSlot) {
   CatchUp();
   EXPECT_EQ(standby_.begun, shard::kSlots + 1);
   EXPECT_TRUE(ForcedGives(cluster_.Served()));
+}
+
+TEST_F(StandbyTest, SharesItsMemoryAnewWhenThePrimaryOutgrowsIt) {
+  BeginStandby();
+  const uint64_t groups = kFullSizeCopies + 1;
+  for (uint64_t gid = 3; gid <= groups; ++gid) cluster_.AddGroup();
+  Pass(1);
+  ASSERT_NE(BackUpIfNeeded(), "");
+  for (uint64_t gid = 3; gid <= groups; ++gid) {
+    EXPECT_EQ(opened_.count(volume_->TempPath("1")), 1);
+    cluster_.Move(static_cast<shard::Slot>(gid), 1, gid);
+    cluster_.Run("APPEND " + lent_ + " more");
+    Pass(3);
+    CatchUp();
+  }
+  EXPECT_EQ(opened_.count(volume_->TempPath("1")), 2);
+  EXPECT_TRUE(ForcedGives(cluster_.Served()));
+  EXPECT_EQ(standby_.begun, shard::kSlots + groups - 2);
+}
+
+TEST_F(StandbyTest, TakesFewerWritesInAStepIfThePrimaryHasManyGroups) {
+  for (int gid = 3; gid <= kFullSizeCopies + 1; ++gid) cluster_.AddGroup();
+  BeginStandby();
+  const int64_t before_ms = Now();
+  Pass(3);
+  EditMarks([&](backuppb::Mark& mark) {
+    if (mark.time_ms() < Now()) return;
+    mark.mutable_groups(0)->set_rev(ArchiveFollower::kMostWritesInStep);
+  });
+  Replicate();
+  EXPECT_EQ(replayer_->Step(), Outcome::kAdvanced);
+  EXPECT_EQ(Reached(), before_ms + 2000);
 }
 
 TEST_F(StandbyTest, SendsTheChangesOfAKilledRun) {

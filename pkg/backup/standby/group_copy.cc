@@ -5,9 +5,16 @@
 #include <string>
 #include <utility>
 
+#include "pkg/backup/standby/copy_memory.h"
 #include "pkg/base/status.h"
 
 namespace kdb::backup {
+namespace {
+
+// Notes of this size hold about 280,000 records with short keys.
+constexpr size_t kFullNoteBytes = 32 << 20;
+
+}  // namespace
 
 absl::StatusOr<std::unique_ptr<GroupCopy>> GroupCopy::Open(const StandbyVolume& volume,
                                                            const catalog::Catalog& primary,
@@ -25,8 +32,10 @@ absl::StatusOr<std::unique_ptr<GroupCopy>> GroupCopy::Open(const StandbyVolume& 
     return engine->Checkpoint(dir);
   };
   KDB_ASSIGN_OR_RETURN(copy->state_, ReplayedGroup::Open(copy->options_, clone));
+  const size_t note_bytes = kFullNoteBytes / CopyMemoryDivisor(volume.state().copies_size());
   KDB_ASSIGN_OR_RETURN(copy->applier_, LogApplier::Open(primary, stored.gid(), copy->engine(),
-                                                        /*compare_hashes=*/false));
+                                                        /*compare_hashes=*/false, /*rules=*/{},
+                                                        /*op_memory=*/SIZE_MAX, note_bytes));
   if (options.allow_mismatch) copy->applier_->GoOnAfterDifference();
   return copy;
 }

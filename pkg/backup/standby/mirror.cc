@@ -12,6 +12,7 @@
 #include "pkg/backup/requests.h"
 #include "pkg/backup/restore/decisions.h"
 #include "pkg/backup/restore/restore.h"
+#include "pkg/backup/standby/copy_memory.h"
 #include "pkg/base/apply_levels.h"
 #include "pkg/base/damage.h"
 #include "pkg/base/mutant.h"
@@ -203,6 +204,10 @@ absl::Status Mirror::ReplayAndRecord(const NextPoint& next) {
   if (state.owners().empty()) {
     const shard::SlotGroups owners = OwnersAfterRestore(point, parts_.cluster.gids());
     state.mutable_owners()->Assign(owners.begin(), owners.end());
+  }
+  // Sync opens the copies again with their new share of the memory, as after a restart.
+  if (CopyMemoryDivisor(state.copies_size()) != CopyMemoryDivisor(before.copies_size())) {
+    copies_.clear();
   }
   KDB_RETURN_IF_ERROR(parts_.volume.Save(std::move(state)));
   point_.reset();
