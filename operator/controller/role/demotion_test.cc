@@ -18,7 +18,8 @@ class DemotionTest : public StandbyFixture {
   static std::string DemoteSpec(const std::string& id) {
     return Json{{"demote", {{"clusterID", id}, {"successor", "east"}}}}.dump();
   }
-  void StoreFinalPoint() { servers_.catalog.mutable_demotion()->set_final_ms(Now() * 1000); }
+  int64_t FinalMs() const { return Now() * 1000 - 250; }
+  void StoreFinalPoint() { servers_.catalog.mutable_demotion()->set_final_ms(FinalMs()); }
   void Demote() {
     PatchSpec(DemoteSpec(OwnId()));
     Rounds(2);
@@ -43,7 +44,8 @@ TEST_F(DemotionTest, ItIsTrueOnceTheFinalPointIsStored) {
   EXPECT_EQ(TimeToNextPass(), std::chrono::seconds(1));
   StoreFinalPoint();
   Pass();
-  EXPECT_EQ(Status()["demotion"], (Json{{"successor", "east"}, {"finalTime", Ago(0)}}));
+  EXPECT_EQ(Status()["demotion"],
+            (Json{{"successor", "east"}, {"finalTime", MicroTimestamp(FinalMs())}}));
   PassAfter(std::chrono::hours(1));
   EXPECT_EQ(Condition("Demoted"), "True Demoted");
   EXPECT_EQ(Condition("Ready"), "True Demoted");

@@ -148,7 +148,8 @@ kube::Json DemotionStatus(const tasks::Scope& scope) {
   if (!scope.catalog || (!scope.moves && !last.is_null())) return last;
   const catalog::Demotion& demotion = scope.catalog->demotion();
   kube::Json status{{"successor", demotion.successor()}};
-  if (demotion.final_ms() != 0) status["finalTime"] = Timestamp(demotion.final_ms());
+  // A restore at the whole second could take the point before this one.
+  if (demotion.final_ms() != 0) status["finalTime"] = MicroTimestamp(demotion.final_ms());
   if (demotion.fenced()) status["fenced"] = true;
   return status;
 }
