@@ -50,12 +50,7 @@ Invocation OnNewServers(const api::Cluster& cluster, const std::string& verb,
     return fmt::format("{}", fmt::join(Addresses(cluster, gid), ","));
   };
   Invocation run{
-      .verb = verb,
-      .flags = {"--meta=" + servers(0)},
-      .role = "admin",
-      .cluster_id = source,
-      // Without a password, the old rules of `default` may be all that protects the data.
-      .skips_default_user = cluster.auth};
+      .verb = verb, .flags = {"--meta=" + servers(0)}, .role = "admin", .cluster_id = source};
   for (const uint64_t gid : gids) {
     run.flags.push_back(fmt::format("--group={}={}", gid, servers(gid)));
   }
@@ -197,6 +192,8 @@ Desired RequestedBackup(const api::Cluster& cluster, const api::Backup& backup,
 Desired RestoreJob(const api::Cluster& cluster, const api::Restore& restore,
                    const std::set<uint64_t>& gids) {
   Invocation run = OnNewServers(cluster, "restore", restore.cluster_id, gids);
+  // Without a password, the old rules of `default` may be all that protects the data.
+  run.skips_default_user = cluster.auth;
   if (!restore.backup.empty()) run.flags.push_back("--backup=" + restore.backup);
   if (!restore.time.empty()) run.flags.push_back("--at=" + restore.time);
   if (restore.allow_stale) run.flags.emplace_back("--allow-stale");
