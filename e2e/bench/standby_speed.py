@@ -143,10 +143,10 @@ def check_writes(test: Test, east: Standby, writers: list[Writer], keys: int) ->
 def standby_speed(test: Test) -> None:
     keys = max(bulk.keys_for(test.args.gigabytes), _CONNECTIONS)
     test.summary["gigabytes"] = test.args.gigabytes
-    west = Cluster(test.build, test.work / "west", groups=2, env=POD)
+    west = Cluster(test.build, test.work / "west", groups=test.args.groups, env=POD)
     west.demo_flags = ["--replicas", str(test.args.replicas)]
     with west:
-        west.ctl_until_done("shard", "move", "2", "512-1023", timeout=60)
+        west.ctl_until_done("rebalance", timeout=_TIMEOUT_S)
         await_groups(west)
         test.summary["load_s"] = round(bulk.load(types.SimpleNamespace(name="kdb", port=west.port), keys, test.say)["seconds"])
         tool = Tool(test, test.work / "store", ",".join(process["address"] for process in west.processes("meta")))
@@ -161,6 +161,7 @@ def standby_speed(test: Test) -> None:
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--gigabytes", type=float, default=2)
+    parser.add_argument("--groups", type=int, default=2, help="of the primary, at least 2")
     parser.add_argument("--rate", type=int, default=5000, help="SETs a second")
     parser.add_argument("--seconds", type=float, default=68, help="of load; the default puts the switchover late between two uploads")
     parser.add_argument("--replicas", type=int, default=1, help="of each group, on both sides")
