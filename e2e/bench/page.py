@@ -122,7 +122,7 @@ def _headline(about, rows):
     ratios = [row["ratio"] for row in _beside(rows, "redis")]
     text = (f"Three replicas serve about {sets} SET/s and {gets} GET/s to 50 connections, on {about['cores']} cores that clients and "
             f"servers share. Compared with one Redis that syncs every write, the median of {len(ratios)} workloads is about "
-            f"{_roughly(statistics.median(ratios))} times as fast, and the worst {_roughly(min(ratios))} times.")
+            f"{_roughly(statistics.median(ratios))} times as fast, and the worst {min(ratios):.2f} times.")
     if {"BullMQ", "Sidekiq"} <= by_title.keys():
         text += (f" The job queue BullMQ reaches about {_roughly(by_title['BullMQ']['ratio'])} of its rate on that Redis, "
                  f"and Sidekiq {_roughly(by_title['Sidekiq']['ratio'])}.")

@@ -105,7 +105,7 @@ class PageTest(unittest.TestCase):
             self.assertEqual(manual.count(words), 1, words)
         self.assertIn("SET c=50: 0.55, Kvrocks 0.10; GET c=50: 0.75, Kvrocks 1.00; BullMQ: 0.70<", picture)
         self.assertIn("1,100 SET/s and 3,000 GET/s to 50 connections, on 4 cores", readme)
-        self.assertRegex(readme, r"the median of 3 workloads is about 0\.7 times as fast, and the worst 0\.6 times")
+        self.assertRegex(readme, r"the median of 3 workloads is about 0\.7 times as fast, and the worst 0\.55 times")
         self.assertRegex(manual, r"Over 3 workloads, the median rate is 0\.70 times .* the lowest is 0\.55 times")
 
     def test_peers_stand_in_brackets_and_the_older_build_is_left_out(self):
