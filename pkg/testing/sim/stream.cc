@@ -45,7 +45,8 @@ void Stream::SendWrite(std::string batch) {
       // A reply may be trimmed before any engine has stored it.
       if (self->world().scenario.queues) self->world().elements.Logged(reply->view());
       self->TellApplyLevel(replica.apply_level());
-      self->ToProxy([reply = *std::move(reply)](routing::ShardLinkHandler& h) {
+      self->ToProxy([self, reply = *std::move(reply)](routing::ShardLinkHandler& h) {
+        self->on_write_reply(reply.view());
         h.OnWriteReply(reply.view());
       });
     });

@@ -16,6 +16,9 @@ class StreamLinks::Link final : public routing::ShardLink {
     owner_.links_.push_back(this);
     if (owner_.watch_ == nullptr) return;
     stream_->on_answer = [watch = owner_.watch_, gid] { watch->NoteAnswer(gid); };
+    stream_->on_write_reply = [watch = owner_.watch_, gid](std::string_view reply) {
+      watch->NoteWriteReply(gid, reply);
+    };
     stream_->on_level = [watch = owner_.watch_, gid](uint32_t level) {
       watch->NoteLevel(gid, level);
     };

@@ -15,6 +15,8 @@ constexpr std::chrono::milliseconds kAtOnce{1};
 constexpr std::chrono::seconds kSlowestAnswer{1};
 // Refused ops rest for up to 20 ms before they join the backlog again.
 constexpr std::chrono::milliseconds kBacklogPause{50};
+// With quicker answers, even entries of one op carry the load, so a timeout means unfair turns.
+constexpr std::chrono::milliseconds kSlowRoundTrip{50};
 
 }  // namespace
 
@@ -28,6 +30,15 @@ void LinkWatch::NoteSent(uint64_t gid, Direction direction, std::string_view bat
   }
   const size_t ops = wire::DecodeBatch(batch).value().ops.size();
   last = {.sent_at = now, .full = ops >= world_.scenario.router.max_batch_ops};
+}
+
+// A group defers the ops that do not fit into the log entry.
+void LinkWatch::NoteWriteReply(uint64_t gid, std::string_view reply) {
+  Batch& last = groups_[gid].last[kWrites];
+  if (world_.loop.Now() - last.sent_at < kSlowRoundTrip) return;
+  const wire::BatchReply decoded = wire::DecodeBatchReply(reply).value();
+  last.full |=
+      std::ranges::count(decoded.results, wire::ResultCode::kDeferred, &wire::Result::code) > 0;
 }
 
 // A new proxy may first ask a follower that has not applied the upgrade yet.

@@ -22,6 +22,8 @@ class LinkWatch {
   // `batch` is a wire::Batch.
   void NoteSent(uint64_t gid, Direction direction, std::string_view batch);
   void NoteAnswer(uint64_t gid) { groups_[gid].answered_at = world_.loop.Now(); }
+  // `reply` is a wire::BatchReply.
+  void NoteWriteReply(uint64_t gid, std::string_view reply);
   void NoteLevel(uint64_t gid, uint32_t level);
   // The proxy has died.
   void Forget() { groups_.clear(); }
