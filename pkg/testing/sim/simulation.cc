@@ -175,6 +175,10 @@ void Simulation::RunFaults() {
   faults_.Start();
   expiry_.Look();
   ttl_client_.Start();
+  world_.troubles.look_again = [this] {
+    clocks_.Look();
+    troubles_.Look();
+  };
   Watch();
   queues_.Start();
   copies_.Start();

@@ -39,8 +39,9 @@ bool Troubles::ExcusesUpgrade(Time began, std::string_view error) const {
 }
 
 bool Troubles::ExcusesSkew(const Scenario& scenario, Time began, std::string_view error) const {
-  return scenario.Has(Fault::kClock) && Mentions(error, "clocks") &&
-         BeganBefore(began, in_step_since);
+  if (!scenario.Has(Fault::kClock) || !Mentions(error, "clocks")) return false;
+  if (!BeganBefore(began, in_step_since)) look_again();
+  return BeganBefore(began, in_step_since);
 }
 
 bool Troubles::ExcusesRefusal(const Scenario& scenario, Time began, std::string_view error) const {

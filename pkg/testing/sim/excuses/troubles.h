@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <optional>
 #include <string_view>
 
@@ -68,6 +69,8 @@ struct Troubles {
   std::optional<Time> upgraded_since;
   // Since then, the clocks and the log times of all shard groups have agreed.
   std::optional<Time> in_step_since;
+  // Has the watches look at once. Log times may have parted since their last look.
+  std::function<void()> look_again = [] {};
 };
 
 }  // namespace kdb::sim

@@ -154,5 +154,14 @@ TEST_F(TroublesTest, OnlyAGroupsMajorityOfWrongClocksIsAnExcuse) {
   EXPECT_TRUE(ExcusesSkew(Pass(seconds(1))));
 }
 
+TEST_F(TroublesTest, LogTimesThatPartBetweenTwoLooksAreAnExcuse) {
+  world_.troubles.look_again = [this] { watch_.Look(); };
+  Pass(seconds(15));
+  const Troubles::Time began = world_.loop.Now();
+  EXPECT_FALSE(ExcusesSkew(began));
+  world_.log_times_are_parted = true;
+  EXPECT_TRUE(ExcusesSkew(began));
+}
+
 }  // namespace
 }  // namespace kdb::sim
