@@ -119,7 +119,7 @@ class PageTest(unittest.TestCase):
         page.refresh(self.root, self.summary)
         manual, _, readme = self.files()
         self.assertIn("| SET | 100 | linear | linear |", manual)
-        self.assertRegex(readme, "about 4 times as many SETs .* reaches about 1 times")
+        self.assertRegex(readme, "about 4 times as many SETs .* gains little or nothing")
 
     def test_failed_runs_keep_their_blocks(self):
         self.summary["small_memory"]["kdb"]["kills"] = 1
