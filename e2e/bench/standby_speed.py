@@ -161,7 +161,7 @@ def standby_speed(test: Test) -> None:
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--gigabytes", type=float, default=2)
-    parser.add_argument("--groups", type=int, default=2, help="of the primary, at least 2")
+    parser.add_argument("--groups", type=int, default=2, help="of the primary, 2 to 10")
     parser.add_argument("--rate", type=int, default=5000, help="SETs a second")
     parser.add_argument("--seconds", type=float, default=68, help="of load; the default puts the switchover late between two uploads")
     parser.add_argument("--replicas", type=int, default=1, help="of each group, on both sides")
