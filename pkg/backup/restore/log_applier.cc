@@ -12,6 +12,7 @@
 #include "pkg/base/apply_levels.h"
 #include "pkg/base/status.h"
 #include "pkg/hashcheck/state_hasher.h"
+#include "pkg/kv/prefetch/dry_run.h"
 #include "pkg/raft/conf_change.h"
 #include "pkg/shard/database.h"
 
@@ -93,6 +94,7 @@ absl::Status LogApplier::ApplyAll(std::span<const raftnode::CommittedEntry> entr
     if (!expected_.empty()) most = std::min<uint64_t>(most, expected_.front().index() - index());
     size_t count = 1;
     while (count < most && !state_->CommitFollows(entries[count - 1].entry)) ++count;
+    if (starts_reads_) count = StartReads(entries.first(count));
     results.clear();
     KDB_RETURN_IF_ERROR(state_->Apply(entries.first(count), &results));
     KDB_RETURN_IF_ERROR(state_->Commit());
@@ -104,6 +106,24 @@ absl::Status LogApplier::ApplyAll(std::span<const raftnode::CommittedEntry> entr
     entries = entries.subspan(results.size());
   }
   return absl::OkStatus();
+}
+
+// Returns how many of the entries it has covered: at least one.
+size_t LogApplier::StartReads(std::span<const raftnode::CommittedEntry> entries) const {
+  // The blocks of more commands would push each other out of a copy's cache.
+  constexpr size_t kCommandsAtOnce = 64;
+  kv::DryRun dry_run(*state_);
+  size_t count = 0;
+  for (size_t commands = 0; count < entries.size() && commands < kCommandsAtOnce; ++count) {
+    const std::optional<std::string_view> batch = kv::BatchOf(entries[count].entry);
+    if (!batch) continue;
+    for (const kv::PlannedCommand& command : kv::PlanPrefetch(*batch)) {
+      // A started read is an error here. The execution meets every other error again.
+      dry_run.Try(command, [] { return true; }).IgnoreError();
+      ++commands;
+    }
+  }
+  return count;
 }
 
 bool LogApplier::IsBelowDigestLevel() const { return state_->stats().apply_level < kDigestLevel; }

@@ -28,6 +28,8 @@ class LogApplier final : private hashcheck::HashListener {
   void Expect(std::span<const backuppb::GroupMark> marks);
   // From now on a difference does not fail Apply.
   void GoOnAfterDifference() { goes_on_ = true; }
+  // From now on it starts the disk reads of several commands before it executes the first.
+  void StartReadsEarly() { starts_reads_ = true; }
 
   // Applies the entries after index(), up to `last`. DATA_LOSS: they do not follow index(), or
   // there is a difference().
@@ -55,6 +57,7 @@ class LogApplier final : private hashcheck::HashListener {
 
   raftnode::CommittedEntry Convert(raftpb::Entry& entry);
   absl::Status ApplyAll(std::span<const raftnode::CommittedEntry> entries);
+  size_t StartReads(std::span<const raftnode::CommittedEntry> entries) const;
   bool IsBelowDigestLevel() const;
   void ExamineOldEntry(const raft::Entry& entry);
   void CompareWithMarks();
@@ -70,6 +73,7 @@ class LogApplier final : private hashcheck::HashListener {
   bool hashed_all_ = false;  // that check covered the whole state
   bool compare_hashes_ = false;
   bool goes_on_ = false;
+  bool starts_reads_ = false;
   uint64_t term_ = 0;
   std::deque<backuppb::GroupMark> expected_;
   uint64_t checked_index_ = 0;

@@ -73,6 +73,7 @@ class FakeStandby final : public testing::MemoryStandby {
 class StandbyTest : public RoundsTest {
  protected:
   using Outcome = Replayer::Outcome;
+  using OwnedEngine = std::unique_ptr<storage::Engine>;
 
   StandbyTest() { StartReplayer(); }
 
@@ -88,7 +89,8 @@ class StandbyTest : public RoundsTest {
     options.open_engine =
         [this](const std::string& dir) -> absl::StatusOr<std::unique_ptr<storage::Engine>> {
       opened_.insert(dir);
-      return storage::OpenMemoryEngine(*disk_, dir);
+      KDB_ASSIGN_OR_RETURN(auto engine, storage::OpenMemoryEngine(*disk_, dir));
+      return wrap_engine_(std::move(engine));
     };
     replayer_ = std::make_unique<Replayer>(
         Replayer::Parts{replicated_, repository_, standby_, *volume_, clock_}, options);
@@ -161,6 +163,7 @@ class StandbyTest : public RoundsTest {
   FaultPlan faults_;
   const std::unique_ptr<FileSystem> disk_ = NewFaultFileSystem(files_, faults_);
   std::multiset<std::string> opened_;  // has an engine's directory once for each opening
+  std::function<OwnedEngine(OwnedEngine)> wrap_engine_ = [](OwnedEngine same) { return same; };
   std::unique_ptr<StandbyVolume> volume_;
   std::unique_ptr<Replayer> replayer_;
 };

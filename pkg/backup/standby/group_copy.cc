@@ -36,6 +36,7 @@ absl::StatusOr<std::unique_ptr<GroupCopy>> GroupCopy::Open(const StandbyVolume& 
   KDB_ASSIGN_OR_RETURN(copy->applier_, LogApplier::Open(primary, stored.gid(), copy->engine(),
                                                         /*compare_hashes=*/false, /*rules=*/{},
                                                         /*op_memory=*/SIZE_MAX, note_bytes));
+  copy->applier_->StartReadsEarly();
   if (options.allow_mismatch) copy->applier_->GoOnAfterDifference();
   return copy;
 }
