@@ -32,13 +32,16 @@ void LinkWatch::NoteSent(uint64_t gid, Direction direction, std::string_view bat
   last = {.sent_at = now, .full = ops >= world_.scenario.router.max_batch_ops};
 }
 
-// A group defers the ops that do not fit into the log entry.
+// A group defers the ops that do not fit into the log entry. A deferred first op has another cause.
 void LinkWatch::NoteWriteReply(uint64_t gid, std::string_view reply) {
   Batch& last = groups_[gid].last[kWrites];
   if (world_.loop.Now() - last.sent_at < kSlowRoundTrip) return;
   const wire::BatchReply decoded = wire::DecodeBatchReply(reply).value();
-  last.full |=
-      std::ranges::count(decoded.results, wire::ResultCode::kDeferred, &wire::Result::code) > 0;
+  bool has_run = false;
+  for (const wire::Result& result : decoded.results) {
+    last.full |= has_run && result.code == wire::ResultCode::kDeferred;
+    has_run |= wire::IsReply(result.code);
+  }
 }
 
 // A new proxy may first ask a follower that has not applied the upgrade yet.

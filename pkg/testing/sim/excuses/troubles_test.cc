@@ -117,27 +117,29 @@ TEST_F(TroublesTest, ABacklogIsABatchThatFollowsTheAnswerToAFullOne) {
 }
 
 TEST_F(TroublesTest, AFullLogEntryIsABacklogOnlyOnASlowNetwork) {
+  using wire::ResultCode;
   wire::BatchBuilder builder;
   wire::Op op;
   op.commands = {{"incr", "key"}};
   builder.AddOp(op);
   const std::string batch = builder.Finish({});
   LinkWatch links(world_);
-  const auto waits = [&](wire::ResultCode code, milliseconds round_trip) {
+  const auto waits = [&](const std::vector<ResultCode>& codes, milliseconds round_trip) {
     const Troubles::Time began = Pass(seconds(1)) + seconds(1);
     links.NoteSent(1, LinkWatch::kWrites, batch);
     world_.loop.RunFor(round_trip);
     wire::BatchReplyBuilder reply;
     reply.Start(/*session=*/1, /*seq=*/1, /*log_time_ms=*/0);
-    reply.AddResult({.code = code});
+    for (const ResultCode code : codes) reply.AddResult({.code = code});
     links.NoteAnswer(1);
     links.NoteWriteReply(1, reply.Finish());
     links.NoteSent(1, LinkWatch::kWrites, batch);
     return world_.troubles.spare.HadBacklogSince(began);
   };
-  EXPECT_FALSE(waits(wire::ResultCode::kDeferred, milliseconds(20)));
-  EXPECT_FALSE(waits(wire::ResultCode::kFrozen, milliseconds(100)));
-  EXPECT_TRUE(waits(wire::ResultCode::kDeferred, milliseconds(100)));
+  EXPECT_FALSE(waits({ResultCode::kReply, ResultCode::kDeferred}, milliseconds(20)));
+  EXPECT_FALSE(waits({ResultCode::kReply, ResultCode::kFrozen}, milliseconds(100)));
+  EXPECT_FALSE(waits({ResultCode::kDeferred}, milliseconds(100)));
+  EXPECT_TRUE(waits({ResultCode::kReply, ResultCode::kDeferred}, milliseconds(100)));
 }
 
 TEST_F(TroublesTest, ACommandIsTooNewOnlyBeforeTheUpgradeHasEnded) {
