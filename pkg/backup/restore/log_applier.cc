@@ -112,14 +112,19 @@ absl::Status LogApplier::ApplyAll(std::span<const raftnode::CommittedEntry> entr
 size_t LogApplier::StartReads(std::span<const raftnode::CommittedEntry> entries) const {
   // The blocks of more commands would push each other out of a copy's cache.
   constexpr size_t kCommandsAtOnce = 64;
+  // Dry runs only cost time while the records are cached, and a finished one may be long.
+  constexpr int kMostCachedInARow = 16;
   kv::DryRun dry_run(*state_);
+  int cached = 0;
   size_t count = 0;
   for (size_t commands = 0; count < entries.size() && commands < kCommandsAtOnce; ++count) {
     const std::optional<std::string_view> batch = kv::BatchOf(entries[count].entry);
     if (!batch) continue;
     for (const kv::PlannedCommand& command : kv::PlanPrefetch(*batch)) {
-      // A started read is an error here. The execution meets every other error again.
-      dry_run.Try(command, [] { return true; }).IgnoreError();
+      // The execution meets any other error again.
+      const bool is_cold = absl::IsOutOfRange(dry_run.Try(command, [] { return true; }));
+      cached = is_cold ? 0 : cached + 1;
+      if (cached == kMostCachedInARow) return entries.size();
       ++commands;
     }
   }
