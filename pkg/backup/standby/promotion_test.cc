@@ -193,6 +193,21 @@ TEST_F(StandbyTest, AForcedPromotionOutlastsOneErrorInALongRestore) {
   replica_.before = nullptr;
 }
 
+TEST_F(StandbyTest, AForcedPromotionOutlastsOneErrorInALongFetchOfLog) {
+  BeginStandby();
+  Pass(3);
+  Replicate();
+  int segments = 0;
+  replica_.before = [&](std::string_view op, std::string_view name) {
+    if (op != "get" || name.find("/log/") == name.npos) return absl::OkStatus();
+    if (++segments == 1) clock_.Advance(Replayer::kForcedPatience);
+    return segments == 2 ? absl::UnavailableError("503") : absl::OkStatus();
+  };
+  EXPECT_TRUE(ForcedGives(cluster_.Served()));
+  EXPECT_GT(segments, 2);
+  replica_.before = nullptr;
+}
+
 TEST_F(StandbyTest, ADrillLeavesNoFence) {
   BeginStandby();
   ASSERT_TRUE(Request(catalog::Standby::DRILL).ok());

@@ -39,14 +39,14 @@ Replayer::Replayer(const Parts& parts, ReplayOptions replay)
                .volume = parts.volume,
                .clock = parts.clock,
                .replay = replay_,
-               .threads = parts.threads}) {
+               .threads = parts.threads,
+               .on_log_fetched = [this] { NoteHeadway(); }}) {
   replay_.progress = [this, print = replay_.progress](std::string_view activity, uint64_t done,
                                                       uint64_t total) {
     const uint64_t percent = std::min<uint64_t>(100, done * 100 / std::max<uint64_t>(total, 1));
     NoteActivity(fmt::format("{}: {}%", activity, percent));
     print(activity, done, total);
-    // A long restore that ends in a first error is no long outage.
-    if (!MayPass(last_try_)) failing_since_ = parts_.clock.Monotonic();
+    NoteHeadway();
   };
 }
 
@@ -108,11 +108,17 @@ absl::Status Replayer::Advance(bool allow_stale) {
   if (absl::IsDataLoss(last_try_) && parts_.clock.Monotonic() < tried_at_ + kPauseAfterDamage) {
     return last_try_;
   }
-  if (!MayPass(last_try_)) failing_since_ = parts_.clock.Monotonic();
+  NoteHeadway();
   last_try_ = AdoptNextPoint(allow_stale);
   tried_at_ = parts_.clock.Monotonic();
   if (last_try_.ok()) advanced_at_ = tried_at_;
   return last_try_;
+}
+
+// A long try that ends in a first error is no long outage. Later tries do not extend the patience,
+// because each of them might get as far.
+void Replayer::NoteHeadway() {
+  if (!MayPass(last_try_)) failing_since_ = parts_.clock.Monotonic();
 }
 
 bool Replayer::StoreStaysAway() const {

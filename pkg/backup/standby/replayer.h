@@ -47,6 +47,7 @@ class Replayer {
   absl::StatusOr<Outcome> TakeStep();
   absl::Status Sync();
   absl::Status Advance(bool allow_stale);
+  void NoteHeadway();
   // Whether the tries of kForcedPatience have all met errors that may pass.
   bool StoreStaysAway() const;
   absl::Status AdoptNextPoint(bool allow_stale);
