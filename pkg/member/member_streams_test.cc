@@ -114,11 +114,14 @@ class MemberStreamsTest : public ::testing::Test {
   void Open(const std::string& sender_uuid, const std::string& receiver_uuid = "u2") {
     const std::array addresses{senders_address(), address()};
     receiver_.emplace(receivers_dialer_, IdentityOf(2, receiver_uuid, addresses), patience_);
-    loop_.RunAndWait([this] { service_ = &receiver_->service(); });
-    sender_.emplace(loop_.dialer(), IdentityOf(1, sender_uuid, addresses), patience_);
-    if (run_at_address_ == 0) run_at_address_ = sender_->service().run();
-    receiver_->Open(receiver_is_fenced_);
-    sender_->Open();
+    // The sender dials at once. One task keeps the loop from answering before both are open.
+    loop_.RunAndWait([&] {
+      service_ = &receiver_->service();
+      sender_.emplace(loop_.dialer(), IdentityOf(1, sender_uuid, addresses), patience_);
+      if (run_at_address_ == 0) run_at_address_ = sender_->service().run();
+      if (receiver_is_member_) receiver_->Open(receiver_is_fenced_);
+      sender_->Open();
+    });
   }
   std::string address() const { return "127.0.0.1:" + std::to_string(listener_->port()); }
   std::string senders_address() const {
@@ -172,6 +175,7 @@ class MemberStreamsTest : public ::testing::Test {
   std::atomic<size_t> senders_frames_ = 0;
   std::atomic<uint64_t> run_at_address_ = 0;
   std::chrono::hours patience_{1};
+  bool receiver_is_member_ = true;
   bool receiver_is_fenced_ = false;
 };
 
@@ -289,16 +293,16 @@ TEST_F(MemberStreamsTest, AMemberThatAnotherDirectoryAnswersForIsLogged) {
 
 // A member's directory was emptied: the server at its address is passive.
 TEST_F(MemberStreamsTest, AnEmptiedDirectoryIsLogged) {
+  receiver_is_member_ = false;
   Open("u1", "emptied");
-  receiver_->streams().Close();
   ExpectBothLogOnce(
       "expected member 2 of group 7 of cluster c1 (directory u2), found directory emptied, which "
       "is not a member (yet): ");
 }
 
 TEST_F(MemberStreamsTest, AMemberThatIsNotBornYetIsNoConcern) {
+  receiver_is_member_ = false;
   Open("u1");
-  receiver_->streams().Close();
   for (int i = 0; i < 3; ++i) SendUntilRises(sender_->node.unreachable);
   loop_.RunAndWait([&] { EXPECT_EQ(receiver_->log() + sender_->log(), ""); });
 }
