@@ -17,32 +17,33 @@ MemberIdentity MemberWithId(raft::NodeId id) {
   return {.cluster_id = "c1", .gid = 7, .id = id, .uuid = "uuid-" + std::to_string(id), .run = id};
 }
 
-// Waits for a condition that other threads bring about.
-class Monitor {
+// Collects what other threads report. Readers get copies, because a second lane or a new dial may
+// add an item at any time.
+template <typename T>
+class Reports {
  public:
-  void Change(const std::function<void()>& change) {
+  void Add(T item) {
     MutexLock lock(mu_);
-    change();
+    items_.push_back(std::move(item));
     changed_.NotifyAll();
   }
-  // False: it did not come about in time.
-  bool Await(const std::function<bool()>& done,
-             std::chrono::milliseconds limit = std::chrono::minutes(2)) {
-    auto deadline = std::chrono::steady_clock::now() + limit;
+  // False: fewer than `count` items came in time.
+  bool Await(size_t count, std::chrono::milliseconds limit = std::chrono::minutes(2)) {
+    const auto deadline = std::chrono::steady_clock::now() + limit;
     MutexLock lock(mu_);
-    while (!done()) {
-      if (!changed_.WaitUntil(mu_, deadline)) return done();
+    while (items_.size() < count && changed_.WaitUntil(mu_, deadline)) {
     }
-    return true;
+    return items_.size() >= count;
   }
-  size_t SizeOf(const auto& container) {
+  std::vector<T> All() {
     MutexLock lock(mu_);
-    return container.size();
+    return items_;
   }
 
  private:
   Mutex mu_;
   CondVar changed_;
+  std::vector<T> items_ ABSL_GUARDED_BY(mu_);
 };
 
 // A member's receiving side.
@@ -73,24 +74,21 @@ class Receiver final : public RaftSink {
 
   absl::StatusOr<bool> Accept(const raftpb::Hello& hello, const std::string&) override {
     absl::Status status = CheckHello(hello, self);
-    monitor.Change([&] { (status.ok() ? welcome : refused).push_back(hello.from_id()); });
+    (status.ok() ? welcome : refused).Add(hello.from_id());
     if (!status.ok()) return status;
     return admits;
   }
   void Deliver(std::vector<Message> messages) override {
-    monitor.Change([&] {
-      for (Message& message : messages) got.push_back(std::move(message));
-    });
+    for (Message& message : messages) got.Add(std::move(message));
   }
 
   const MemberIdentity self;
+  Reports<Message> got;
+  Reports<raft::NodeId> welcome;
+  Reports<raft::NodeId> refused;
   net::Loop loop{"receiver"};
   RaftService service{self.uuid, obs::NullLogger(), std::chrono::hours(1)};
   bool admits = true;  // the loop's
-  Monitor monitor;
-  std::vector<Message> got;
-  std::vector<raft::NodeId> welcome;
-  std::vector<raft::NodeId> refused;
 
  private:
   std::unique_ptr<net::Listener> listener_;
@@ -102,12 +100,8 @@ class RaftTransportTest : public ::testing::Test {
     options.max_silent_looks = max_silent_looks;
     transport_ = std::make_unique<RaftTransport>(
         options, loop_.dialer(), MemberWithId(1), obs::NullLogger(), metrics_,
-        [this](raft::NodeId peer, const absl::Status&) {
-          monitor_.Change([&] { unreachable_.push_back(peer); });
-        },
-        [this](const raftnode::Peer&, uint64_t run) {
-          monitor_.Change([&] { answers_.push_back(run); });
-        });
+        [this](raft::NodeId peer, const absl::Status&) { unreachable_.Add(peer); },
+        [this](const raftnode::Peer&, uint64_t run) { answers_.Add(run); });
   }
   static Message Append(raft::Index index, size_t bytes = 10) {
     Message m;
@@ -128,24 +122,21 @@ class RaftTransportTest : public ::testing::Test {
     m.context = context;
     return m;
   }
-  bool AwaitMessages(size_t count) {
-    return peer_.monitor.Await([&] { return peer_.got.size() >= count; });
-  }
   // Sends until one arrives: while a stream is down messages are dropped.
   void SendUntilDelivered() {
-    const size_t before = peer_.monitor.SizeOf(peer_.got);
-    for (bool there = false; !there;) {
+    const size_t before = peer_.got.All().size();
+    constexpr int kMostTries = 12'000;
+    for (int tries = 0; tries < kMostTries; ++tries) {
       transport_->Send({Heartbeat(0)});
-      there = peer_.monitor.Await([&] { return peer_.got.size() > before; },
-                                  std::chrono::milliseconds(10));
+      if (peer_.got.Await(before + 1, std::chrono::milliseconds(10))) return;
     }
+    FAIL() << "no heartbeat arrived";
   }
 
   net::Loop loop_{"sender"};
   obs::Registry metrics_;
-  Monitor monitor_;
-  std::vector<raft::NodeId> unreachable_;
-  std::vector<uint64_t> answers_;
+  Reports<raft::NodeId> unreachable_;
+  Reports<uint64_t> answers_;
   Receiver peer_{2};
   std::unique_ptr<RaftTransport> transport_;
 };
@@ -157,10 +148,10 @@ TEST_F(RaftTransportTest, MessagesOfALaneArriveInOrder) {
   for (raft::Index i = 0; i < 1'000; ++i) {
     transport_->Send({Append(i), Heartbeat(i), Append(1'000 + i)});
   }
-  ASSERT_TRUE(AwaitMessages(3'000));
+  ASSERT_TRUE(peer_.got.Await(3'000));
   uint64_t heartbeats = 0;
   std::vector<raft::Index> appends;
-  for (const Message& m : peer_.got) {
+  for (const Message& m : peer_.got.All()) {
     if (m.type == MessageType::kHeartbeat) {
       EXPECT_EQ(m.context, heartbeats++);
     } else {
@@ -170,7 +161,7 @@ TEST_F(RaftTransportTest, MessagesOfALaneArriveInOrder) {
   }
   EXPECT_EQ(heartbeats, 1'000u);
   for (size_t i = 0; i < appends.size(); ++i) EXPECT_EQ(appends[i], i / 2 + (i % 2) * 1'000);
-  EXPECT_EQ(peer_.welcome, (std::vector<raft::NodeId>{1, 1})) << "two lanes";
+  EXPECT_EQ(peer_.welcome.All(), (std::vector<raft::NodeId>{1, 1})) << "two lanes";
 }
 
 // When the leader is gone, those that are left must not begin to look for each other.
@@ -178,31 +169,29 @@ TEST_F(RaftTransportTest, StreamsAreHeldWithoutMessages) {
   Start();
   peer_.Serve();
   transport_->SetPeers({peer_.peer()}, 0);
-  EXPECT_TRUE(peer_.monitor.Await([&] { return peer_.welcome.size() == 2; }));
+  EXPECT_TRUE(peer_.welcome.Await(2));
   const int port = std::stoi(peer_.peer().address.substr(peer_.peer().address.rfind(':') + 1));
   peer_.Stop();
   peer_.Serve(port);
-  EXPECT_TRUE(peer_.monitor.Await([&] { return peer_.welcome.size() == 4; }));
-  EXPECT_TRUE(peer_.got.empty());
+  EXPECT_TRUE(peer_.welcome.Await(4));
+  EXPECT_TRUE(peer_.got.All().empty());
 }
 
 TEST_F(RaftTransportTest, HellosAndProbesAreAnsweredWithTheRun) {
   Start({.look_every = std::chrono::milliseconds(1)});
   peer_.Serve();
   transport_->SetPeers({peer_.peer()}, 0);
-  EXPECT_TRUE(
-      monitor_.Await([&] { return std::ranges::count(answers_, peer_.service.run()) > 6; }));
+  EXPECT_TRUE(answers_.Await(7));
+  EXPECT_THAT(answers_.All(), ::testing::Each(peer_.service.run()));
 }
 
 TEST_F(RaftTransportTest, ASilentStreamIsDialledAgain) {
   Start({.look_every = std::chrono::milliseconds(1)}, /*max_silent_looks=*/20);
   peer_.Serve();
   transport_->SetPeers({peer_.peer()}, 0);
-  ASSERT_TRUE(monitor_.Await([&] { return !answers_.empty(); }));
+  ASSERT_TRUE(answers_.Await(1));
   // The peer's kernel still acknowledges all bytes.
-  peer_.loop.RunAndWait([&] {
-    EXPECT_TRUE(monitor_.Await([&] { return !unreachable_.empty(); }, std::chrono::seconds(30)));
-  });
+  peer_.loop.RunAndWait([&] { EXPECT_TRUE(unreachable_.Await(1, std::chrono::seconds(30))); });
   SendUntilDelivered();
 }
 
@@ -212,13 +201,13 @@ TEST_F(RaftTransportTest, MessagesOfARunThatWasPutOffArriveOnceItIsAdmitted) {
   peer_.Serve();
   transport_->SetPeers({peer_.peer()}, 0);
   transport_->Send({Heartbeat(1)});
-  ASSERT_TRUE(peer_.monitor.Await([&] { return peer_.welcome.size() == 3; })) << "three frames";
+  ASSERT_TRUE(peer_.welcome.Await(3)) << "three frames";
   peer_.loop.RunAndWait([&] {
-    EXPECT_TRUE(peer_.got.empty());
+    EXPECT_TRUE(peer_.got.All().empty());
     EXPECT_TRUE(peer_.service.SecondRuns().empty());
     peer_.admits = true;
     peer_.service.Reconsider();
-    EXPECT_EQ(peer_.got.size(), 1u);
+    EXPECT_EQ(peer_.got.All().size(), 1u);
   });
 }
 
@@ -227,8 +216,8 @@ TEST_F(RaftTransportTest, AnEntryOfTheLargestCommand) {
   peer_.Serve();
   transport_->SetPeers({peer_.peer()}, 0);
   transport_->Send({Append(0, 33 << 20)});
-  ASSERT_TRUE(AwaitMessages(1));
-  EXPECT_EQ(peer_.got[0].entries[0].data.size(), 33u << 20);
+  ASSERT_TRUE(peer_.got.Await(1));
+  EXPECT_EQ(peer_.got.All()[0].entries[0].data.size(), 33u << 20);
 }
 
 TEST_F(RaftTransportTest, AStreamForSomeoneElseIsRefused) {
@@ -238,10 +227,10 @@ TEST_F(RaftTransportTest, AStreamForSomeoneElseIsRefused) {
   mistaken.uuid = "uuid-of-an-older-directory";
   transport_->SetPeers({mistaken}, 0);
   transport_->Send({Heartbeat(1)});
-  EXPECT_TRUE(peer_.monitor.Await([&] { return !peer_.refused.empty(); }));
-  EXPECT_TRUE(monitor_.Await([&] { return !unreachable_.empty(); }));
-  EXPECT_EQ(unreachable_.front(), 2u);
-  EXPECT_TRUE(peer_.got.empty());
+  EXPECT_TRUE(peer_.refused.Await(1));
+  EXPECT_TRUE(unreachable_.Await(1));
+  EXPECT_THAT(unreachable_.All(), ::testing::Each(2u));
+  EXPECT_TRUE(peer_.got.All().empty());
 }
 
 TEST(CheckHelloTest, OnlyMetaMayMixArchitectures) {
@@ -297,7 +286,7 @@ TEST_F(RaftTransportTest, ReconnectsAfterThePeerRestarted) {
   SendUntilDelivered();
   int port = std::stoi(peer_.peer().address.substr(peer_.peer().address.rfind(':') + 1));
   peer_.Stop();
-  EXPECT_TRUE(monitor_.Await([&] { return !unreachable_.empty(); }));
+  EXPECT_TRUE(unreachable_.Await(1));
   peer_.Serve(port);
   SendUntilDelivered();
 }
@@ -320,7 +309,7 @@ TEST_F(RaftTransportTest, ADeadPeerIsUnreachable) {
   peer_.Stop();
   transport_->SetPeers({dead}, 0);
   transport_->Send({Append(0)});
-  EXPECT_TRUE(monitor_.Await([&] { return !unreachable_.empty(); }));
+  EXPECT_TRUE(unreachable_.Await(1));
 }
 
 // What cannot leave is bounded: a peer whose name takes for ever, here a loop that does not turn.
@@ -331,11 +320,11 @@ TEST_F(RaftTransportTest, AFullQueueDropsAndSaysSo) {
     transport_->SetPeers({peer_.peer()}, 0);
     transport_->Send({Append(0, 150'000)});  // one message of any size
     for (raft::Index i = 1; i <= 10; ++i) transport_->Send({Append(i, 10'000)});
-    EXPECT_EQ(unreachable_, std::vector<raft::NodeId>(10, 2));
+    EXPECT_EQ(unreachable_.All(), std::vector<raft::NodeId>(10, 2));
     transport_->Send({Heartbeat(1)});  // its lane is free
   });
-  ASSERT_TRUE(AwaitMessages(2));
-  EXPECT_EQ(peer_.got.size(), 2u);
+  ASSERT_TRUE(peer_.got.Await(2));
+  EXPECT_EQ(peer_.got.All().size(), 2u);
 }
 
 TEST_F(RaftTransportTest, ALargeEntryMayFollowSmallOnes) {
@@ -344,9 +333,9 @@ TEST_F(RaftTransportTest, ALargeEntryMayFollowSmallOnes) {
   loop_.RunAndWait([&] {
     transport_->SetPeers({peer_.peer()}, 0);
     transport_->Send({Append(0, 10'000), Append(1, 150'000)});
-    EXPECT_TRUE(unreachable_.empty());
+    EXPECT_TRUE(unreachable_.All().empty());
   });
-  EXPECT_TRUE(AwaitMessages(2));
+  EXPECT_TRUE(peer_.got.Await(2));
 }
 
 TEST_F(RaftTransportTest, RefusesWithoutASinkAndAfterDetach) {
@@ -355,10 +344,10 @@ TEST_F(RaftTransportTest, RefusesWithoutASinkAndAfterDetach) {
   transport_->SetPeers({peer_.peer()}, 0);
   SendUntilDelivered();
   peer_.service.Detach();
-  const size_t before = peer_.monitor.SizeOf(peer_.got);
+  const size_t before = peer_.got.All().size();
   transport_->Send({Heartbeat(1)});
-  EXPECT_TRUE(monitor_.Await([&] { return !unreachable_.empty(); }));
-  EXPECT_EQ(peer_.monitor.SizeOf(peer_.got), before);
+  EXPECT_TRUE(unreachable_.Await(1));
+  EXPECT_EQ(peer_.got.All().size(), before);
   peer_.service.Attach(&peer_);
   SendUntilDelivered();
 }
@@ -369,11 +358,11 @@ TEST_F(RaftTransportTest, AMemberThatStartedAgainJudgesStreamsAnew) {
   peer_.Serve();
   transport_->SetPeers({peer_.peer()}, 0);
   SendUntilDelivered();
-  ASSERT_TRUE(peer_.monitor.Await([&] { return peer_.welcome.size() == 2; })) << "two lanes";
+  ASSERT_TRUE(peer_.welcome.Await(2)) << "two lanes";
   peer_.service.Detach();
   peer_.service.Attach(&peer_);
   SendUntilDelivered();
-  EXPECT_TRUE(peer_.monitor.Await([&] { return peer_.welcome.size() > 2; }));
+  EXPECT_TRUE(peer_.welcome.Await(3));
 }
 
 // What a stranger may send instead of a stream, and what it is told.
@@ -381,29 +370,24 @@ class RaftServiceTest : public ::testing::Test {
  protected:
   class Told final : public net::Handler {
    public:
-    Told(Monitor& monitor, absl::Status& why) : monitor_(monitor), why_(why) {}
+    explicit Told(Reports<absl::Status>& ends) : ends_(ends) {}
     absl::Status OnFrame(std::string_view) override {
       return absl::InternalError("a hello without a run got an answer");
     }
-    void OnClosed(const absl::Status& why) override {
-      monitor_.Change([&] { why_ = why; });
-    }
+    void OnClosed(const absl::Status& why) override { ends_.Add(why); }
 
    private:
-    Monitor& monitor_;
-    absl::Status& why_;
+    Reports<absl::Status>& ends_;
   };
 
   absl::Status Send(const std::vector<std::string>& frames) {
-    absl::Status why;
-    Monitor monitor;
-    auto connection =
-        net::Connection::Dial(loop_.dialer(), peer_.peer().address, net::Service::kRaft,
-                              std::make_unique<Told>(monitor, why));
+    Reports<absl::Status> ends;
+    auto connection = net::Connection::Dial(loop_.dialer(), peer_.peer().address,
+                                            net::Service::kRaft, std::make_unique<Told>(ends));
     for (const std::string& frame : frames) connection->Send(frame);
-    EXPECT_TRUE(monitor.Await([&] { return !why.ok(); }));
+    EXPECT_TRUE(ends.Await(1));
     loop_.RunAndWait([] {});
-    return why;
+    return ends.All().at(0);
   }
   static raftpb::StreamRequest Hello() {
     raftpb::StreamRequest request;
@@ -436,7 +420,7 @@ TEST_F(RaftServiceTest, EndsStreamsOfGarbage) {
   unknown.add_messages()->set_type(99);
   EXPECT_EQ(Send({net::ToFrame(Hello()), net::ToFrame(unknown)}).message(),
             "raft message of unknown type 99");
-  EXPECT_TRUE(peer_.got.empty());
+  EXPECT_TRUE(peer_.got.All().empty());
 }
 
 // 4 MiB of empty messages would be half a gigabyte once parsed.
