@@ -83,6 +83,7 @@ void CatalogWatcher::Run() {
       answered = Watch(server);
       next = (next + 1) % meta_servers_.size();
     }
+    if (stopping()) return;  // the cancelled call is no trouble of meta
     failures = answered ? 0 : failures + 1;
     // A round without an answer: meta is down, or not reachable from here.
     const int round = static_cast<int>(std::max<size_t>(meta_servers_.size(), 1));

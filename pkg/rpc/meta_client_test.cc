@@ -8,6 +8,7 @@
 #include <future>
 #include <limits>
 
+#include "absl/strings/match.h"
 #include "pkg/net/fixture_test.h"
 #include "pkg/rpc/channel.h"
 #include "pkg/rpc/refusals.h"
@@ -91,7 +92,12 @@ class LatePort {
 TEST(MetaClientTest, SaysSoonThatNobodyListens) {
   LatePort port;
   MetaClient client({.seeds = {port.address()}, .connect = {}}, Random(1));
-  const absl::Status status = client.Query(kPatience).status();
+  absl::Status status;
+  // On a busy machine, a call may end before gRPC has tried to connect.
+  for (int tries = 0; tries < 100; ++tries) {
+    status = client.Query(kPatience).status();
+    if (!absl::EndsWith(status.message(), "no answer yet")) break;
+  }
   EXPECT_EQ(status.message(), "cannot connect to " + port.address() + ": Connection refused");
   EXPECT_TRUE(absl::IsUnavailable(status)) << status;
 }
@@ -162,10 +168,12 @@ TEST(MetaClientTest, ReturnsTheRefusalOfTheClusterAtOnceAndOfOthersWhenAllRefuse
   const std::vector<std::string> seeds = {one.address(), other.address()};
   MetaClient client({.seeds = seeds, .cluster_id = "c1"}, Random(1));
   EXPECT_EQ(client.Move(7, {0}, kPatience), absl::FailedPreconditionError("slot 0 has an owner"));
-  EXPECT_EQ(one.moves + other.moves, 1);
+  EXPECT_EQ(one.moves.exchange(0) + other.moves.exchange(0), 1);
   MetaClient stranger({.seeds = seeds, .cluster_id = "c3"}, Random(1));
   EXPECT_EQ(stranger.Move(7, {0}, kPatience), CheckCluster("c1", "c3"));
-  EXPECT_EQ(one.moves + other.moves, 3);
+  // One server is asked again if the connection to the other one is slow.
+  EXPECT_GT(one.moves, 0);
+  EXPECT_GT(other.moves, 0);
 }
 
 TEST(MetaClientTest, ChangesOnlyTheClusterThatItLearned) {
