@@ -124,6 +124,7 @@ TEST_F(MetaOfOneTest, AMetaServerIsAddedAndReplacesTheFirst) {
   rpc::CatalogWatcher watcher(
       options, [&](const catalog::Catalog& catalog) { watched = catalog.version(); },
       obs::NullLogger(), Random(1));
+  Eventually("the watcher to learn the other servers", [&] { return watched > 0; });
   // Also one that leads: it hands over first.
   EXPECT_EQ(Change(Replace(0, 1, third.address())), 3u);
   AwaitVoters(cluster_.client(), "2,3");

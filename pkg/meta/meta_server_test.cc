@@ -61,7 +61,8 @@ TEST(MetaServerTest, DemoOfThree) {
   }
 
   ASSERT_EQ(client.Move(1, Slots(0, 1023), kPatience), absl::OkStatus());
-  ASSERT_THAT(kvs[1]->owned(), SizeIs(1));
+  const size_t deliveries = kvs[1]->owned().size();  // a new leader of meta delivers again
+  ASSERT_GT(deliveries, 0u);
   EXPECT_EQ(kvs[1]->owned()[0].epoch(), 1u);
   EXPECT_EQ(kvs[1]->owned()[0].slots_size(), 1024);
   catalog::Catalog moved = cluster.Catalog();
@@ -73,7 +74,7 @@ TEST(MetaServerTest, DemoOfThree) {
   ASSERT_EQ(client.Join(1, AddressesOf(kvs), kPatience), absl::OkStatus());
   ASSERT_EQ(client.Move(1, Slots(3, 5), kPatience), absl::OkStatus());
   EXPECT_EQ(cluster.Catalog().version(), moved.version());
-  EXPECT_THAT(kvs[1]->owned(), SizeIs(1));
+  EXPECT_THAT(kvs[1]->owned(), SizeIs(deliveries));
 }
 
 TEST(MetaServerTest, QueryTellsWhoRunsAndLeads) {

@@ -298,8 +298,10 @@ size_t TestCluster::Leader() {
     if (!reply.ok()) return false;
     for (const metapb::MetaServer& server : reply->servers()) {
       if (!server.leader()) continue;
-      leader = server.id() - 1;
-      return processes_[leader]->running();
+      // A member that replaced a founder has the founder's address, but another id.
+      for (leader = 0; leader < processes_.size(); ++leader) {
+        if (processes_[leader]->address() == server.address()) return processes_[leader]->running();
+      }
     }
     return false;
   });
