@@ -144,7 +144,6 @@ absl::Status Mirror::FetchLog(const GroupPoint& group, backuppb::StandbyCopy& co
   }
   while (!names.empty()) {
     KDB_ASSIGN_OR_RETURN(*copy.add_log(), names.Next());
-    parts_.on_log_fetched();
   }
   return absl::OkStatus();
 }

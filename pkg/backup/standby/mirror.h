@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <optional>
 
 #include "pkg/backup/standby/archive_follower.h"
@@ -28,7 +27,6 @@ class Mirror {
     const Clock& clock;
     const ReplayOptions& replay;  // its directory is not used
     int threads = 1;              // that replay groups side by side; 1 starts none
-    std::function<void()> on_log_fetched = [] {};
   };
   explicit Mirror(const Parts& parts) : parts_(parts) {}
 

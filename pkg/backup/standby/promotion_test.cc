@@ -116,7 +116,7 @@ TEST_F(StandbyTest, AForcedPromotionDoesNotAskAStoreThatAlreadyHangs) {
     clock_.Advance(Replayer::kForcedPatience);
     return absl::DeadlineExceededError("no answer");
   };
-  ASSERT_EQ(replayer_->Step(), Outcome::kWaits);
+  for (int i = 0; i < 2; ++i) ASSERT_EQ(replayer_->Step(), Outcome::kWaits);
   calls = 0;
   EXPECT_TRUE(ForcedGives(cluster_.Served()));
   EXPECT_EQ(calls, 0);
@@ -205,6 +205,21 @@ TEST_F(StandbyTest, AForcedPromotionOutlastsOneErrorInALongFetchOfLog) {
   };
   EXPECT_TRUE(ForcedGives(cluster_.Served()));
   EXPECT_GT(segments, 2);
+  replica_.before = nullptr;
+}
+
+TEST_F(StandbyTest, AForcedPromotionOutlastsOneErrorThatComesLate) {
+  BeginStandby();
+  Pass(3);
+  Replicate();
+  int calls = 0;
+  replica_.before = [&](std::string_view, std::string_view) {
+    if (++calls > 1) return absl::OkStatus();
+    clock_.Advance(2 * Replayer::kForcedPatience);
+    return absl::DeadlineExceededError("no answer");
+  };
+  EXPECT_TRUE(ForcedGives(cluster_.Served()));
+  EXPECT_GT(calls, 1);
   replica_.before = nullptr;
 }
 

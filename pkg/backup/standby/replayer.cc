@@ -39,14 +39,12 @@ Replayer::Replayer(const Parts& parts, ReplayOptions replay)
                .volume = parts.volume,
                .clock = parts.clock,
                .replay = replay_,
-               .threads = parts.threads,
-               .on_log_fetched = [this] { NoteHeadway(); }}) {
+               .threads = parts.threads}) {
   replay_.progress = [this, print = replay_.progress](std::string_view activity, uint64_t done,
                                                       uint64_t total) {
     const uint64_t percent = std::min<uint64_t>(100, done * 100 / std::max<uint64_t>(total, 1));
     NoteActivity(fmt::format("{}: {}%", activity, percent));
     print(activity, done, total);
-    NoteHeadway();
   };
 }
 
@@ -108,17 +106,13 @@ absl::Status Replayer::Advance(bool allow_stale) {
   if (absl::IsDataLoss(last_try_) && parts_.clock.Monotonic() < tried_at_ + kPauseAfterDamage) {
     return last_try_;
   }
-  NoteHeadway();
+  const bool was_failing = MayPass(last_try_);
   last_try_ = AdoptNextPoint(allow_stale);
   tried_at_ = parts_.clock.Monotonic();
+  // A long try that ends in a first error is no long outage.
+  if (!was_failing) failing_since_ = tried_at_;
   if (last_try_.ok()) advanced_at_ = tried_at_;
   return last_try_;
-}
-
-// A long try that ends in a first error is no long outage. Later tries do not extend the patience,
-// because each of them might get as far.
-void Replayer::NoteHeadway() {
-  if (!MayPass(last_try_)) failing_since_ = parts_.clock.Monotonic();
 }
 
 bool Replayer::StoreStaysAway() const {

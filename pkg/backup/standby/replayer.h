@@ -47,7 +47,6 @@ class Replayer {
   absl::StatusOr<Outcome> TakeStep();
   absl::Status Sync();
   absl::Status Advance(bool allow_stale);
-  void NoteHeadway();
   // Whether the tries of kForcedPatience have all met errors that may pass.
   bool StoreStaysAway() const;
   absl::Status AdoptNextPoint(bool allow_stale);
@@ -67,7 +66,7 @@ class Replayer {
   const bool found_unsent_changes_ = mirror_.HasUnsentChanges();
   Clock::Duration advanced_at_ = started_at_;
   Clock::Duration tried_at_ = started_at_;       // the last try ended then
-  Clock::Duration failing_since_ = started_at_;  // all later tries met errors that may pass
+  Clock::Duration failing_since_ = started_at_;  // the first try of this outage ended then
   absl::Status last_try_;                        // AdoptNextPoint returned it
   int64_t requested_ms_ = 0;  // when this run first saw the request for promotion; 0: there is none
 
