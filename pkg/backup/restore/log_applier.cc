@@ -109,23 +109,26 @@ absl::Status LogApplier::ApplyAll(std::span<const raftnode::CommittedEntry> entr
 }
 
 // Returns how many of the entries it has covered: at least one.
-size_t LogApplier::StartReads(std::span<const raftnode::CommittedEntry> entries) const {
-  // The blocks of more commands would push each other out of a copy's cache.
-  constexpr size_t kCommandsAtOnce = 64;
-  // Dry runs only cost time while the records are cached, and a finished one may be long.
-  constexpr int kMostCachedInARow = 16;
+size_t LogApplier::StartReads(std::span<const raftnode::CommittedEntry> entries) {
+  // The blocks of more reads would push each other out of a copy's cache.
+  constexpr size_t kReadsAtOnce = 64;
+  // About this many dry runs of a short command take as long as one slow read. After that many in
+  // vain, samples find out when records are cold again.
+  constexpr uint64_t kMostInVain = 256;
+  constexpr uint64_t kSampleEvery = 16;
   kv::DryRun dry_run(*state_);
-  int cached = 0;
   size_t count = 0;
-  for (size_t commands = 0; count < entries.size() && commands < kCommandsAtOnce; ++count) {
+  for (size_t reads = 0; count < entries.size() && reads < kReadsAtOnce; ++count) {
     const std::optional<std::string_view> batch = kv::BatchOf(entries[count].entry);
     if (!batch) continue;
     for (const kv::PlannedCommand& command : kv::PlanPrefetch(*batch)) {
+      if (++commands_since_read_ > kMostInVain && commands_since_read_ % kSampleEvery != 0)
+        continue;
       // The execution meets any other error again.
       const bool is_cold = absl::IsOutOfRange(dry_run.Try(command, [] { return true; }));
-      cached = is_cold ? 0 : cached + 1;
-      if (cached == kMostCachedInARow) return entries.size();
-      ++commands;
+      if (!is_cold || !dry_run.has_reads()) continue;
+      commands_since_read_ = 0;
+      ++reads;
     }
   }
   return count;

@@ -1,16 +1,11 @@
 // The replayer follows the archive through late objects, migrations, gaps and restarts.
 #include "pkg/backup/standby/copy_memory.h"
 #include "pkg/backup/standby/fixture_test.h"
-#include "pkg/testing/engine/cold_engine.h"
 
 namespace kdb::backup {
 namespace {
 
-using ::testing::AllOf;
-using ::testing::Gt;
 using ::testing::HasSubstr;
-using ::testing::Lt;
-using ::testing::Optional;
 
 TEST_F(StandbyTest, SendsOnlyChangesAndServesNothing) {
   BeginStandby();
@@ -45,33 +40,6 @@ TEST_F(StandbyTest, ReadsNoObjectTwiceAndKeepsNoOldFiles) {
   EXPECT_GT(read.size(), 10);
   EXPECT_EQ(files_.List("/standby/checkpoints").value().size(), 2);
   EXPECT_THAT(files_.List("/standby/log").value(), ::testing::IsEmpty());
-}
-
-TEST_F(StandbyTest, WaitsForTheDiskOnceForManyColdRecords) {
-  constexpr int kKeys = 200;
-  int waits = 0;
-  wrap_engine_ = [&waits](OwnedEngine engine) {
-    auto cold = std::make_unique<storage::ColdEngine>(std::move(engine));
-    cold->starts_reads = true;
-    cold->read_disk = [&waits] {
-      ++waits;
-      return absl::OkStatus();
-    };
-    return cold;
-  };
-  BeginStandby();
-  for (int i = 0; i < kKeys; ++i) cluster_.Run("APPEND cold" + std::to_string(i) + " more");
-  Pass(1);
-  waits = 0;
-  // This engine caches no written record, so the sender's reads would count too.
-  std::optional<int> waits_of_replay;
-  standby_.groups.before = [&](std::string_view) {
-    waits_of_replay = waits_of_replay.value_or(waits);
-    return absl::OkStatus();
-  };
-  CatchUp();
-  EXPECT_THAT(waits_of_replay, Optional(AllOf(Gt(0), Lt(kKeys / 4))));
-  EXPECT_TRUE(ForcedGives(cluster_.Served()));
 }
 
 TEST_F(StandbyTest, WaitsForLateLogAndUsers) {

@@ -38,6 +38,8 @@ class ColdEngine final : public ForwardingEngine {
   // Whether a look-up can start its read without waiting. Those reads end with the next read_disk.
   bool starts_reads = false;
   size_t started_reads() const { return started_.size(); }
+  // Runs for each look-up that would not wait, also if its record is cached.
+  std::function<void()> on_attempt = [] {};
 
  private:
   using Keys = std::set<std::string, std::less<>>;
@@ -66,8 +68,10 @@ class ColdEngine final : public ForwardingEngine {
 
   static absl::Status NotInMemory() { return absl::OutOfRangeError("not in memory"); }
   absl::Status Load(std::string_view key) const {
+    WithoutWaiting* attempt = WithoutWaiting::current();
+    if (attempt != nullptr) on_attempt();
     if (cached_.contains(key)) return absl::OkStatus();
-    if (WithoutWaiting* attempt = WithoutWaiting::current()) {
+    if (attempt != nullptr) {
       attempt->Note(starts_reads ? WithoutWaiting::Miss::kStarted : WithoutWaiting::Miss::kRefused);
       if (starts_reads) started_.emplace(key);
       return NotInMemory();
