@@ -32,7 +32,8 @@ void LinkWatch::NoteSent(uint64_t gid, Direction direction, std::string_view bat
   last = {.sent_at = now, .full = ops >= world_.scenario.router.max_batch_ops};
 }
 
-// A group defers the ops that do not fit into the log entry. A deferred first op has another cause.
+// A group defers the ops that do not fit into the log entry. A deferral before any reply may have
+// another cause.
 void LinkWatch::NoteWriteReply(uint64_t gid, std::string_view reply) {
   Batch& last = groups_[gid].last[kWrites];
   if (world_.loop.Now() - last.sent_at < kSlowRoundTrip) return;
