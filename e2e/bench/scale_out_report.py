@@ -53,12 +53,12 @@ def page_lines(steps: Steps) -> list[str]:
 
 
 def headline(steps: Steps) -> list[str]:
-    """Gives whole numbers, and claims no more than linear growth."""
-    ratios = {load.title: round(min(_ratio(runs, _MOST, _ONE), GROUPS[-1])) for load, runs in _measured(steps.get("groups", {}), SHARED)}
+    """Gives one decimal, and claims no more than linear growth."""
+    ratios = {load.title: round(min(_ratio(runs, _MOST, _ONE), GROUPS[-1]), 1) for load, runs in _measured(steps.get("groups", {}), SHARED)}
     if not {"SET", "MSET of 10"} <= ratios.keys():
         return []
-    mset = f"reaches about {ratios['MSET of 10']} times" if ratios["MSET of 10"] > 1 else "gains little or nothing"
-    return [f"If the kv servers' CPU is the limit, {_MOST} shard groups serve about {ratios['SET']} times as many SETs as one group. "
+    mset = f"reaches about {ratios['MSET of 10']:g} times" if ratios["MSET of 10"] >= 1.5 else "gains little or nothing"
+    return [f"If the kv servers' CPU is the limit, {_MOST} shard groups serve about {ratios['SET']:g} times as many SETs as one group. "
             f"An MSET of 10 keys spans groups, and {mset}. "
             f"This was measured on one machine, with {CORES} cores for each kv server.", ""]
 

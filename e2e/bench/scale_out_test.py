@@ -30,6 +30,10 @@ class ReportTest(unittest.TestCase):
         self.assertIn("| MSET of 10 | 10 | 0.70x | 1.20x | >= 1.5x: missed | 0.10 / 0.25 |", text)
         self.assertIn("| one pipeline of DEL | 50 | 100 | 0.50x | >= 0.4x: met |", text)
 
+    def test_the_headline_gives_one_decimal(self):
+        steps = {"groups": {"SET": {"1": runs(100), "4": runs(354)}, "MSET of 10": {"1": runs(100), "4": runs(179)}}}
+        self.assertRegex(scale_out_report.headline(steps)[0], r"about 3\.5 times as many SETs .* reaches about 1\.8 times\.")
+
     def test_no_figures_give_no_text_for_the_manual(self):
         self.assertEqual((scale_out_report.page_lines({}), scale_out_report.headline({})), ([], []))
 
