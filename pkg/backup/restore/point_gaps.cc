@@ -35,6 +35,7 @@ absl::StatusOr<Point> PointFinder::AroundMissing(const Choice& choice, absl::Sta
   }
   if (!complete.incomplete().empty() && !complete.inventory().backups.empty()) {
     absl::StatusOr<Point> other = PointFinder(repository_, complete.inventory()).Choose(choice);
+    if (!other.ok() && !IsObjectError(other.status())) return other;
     const bool older = other.ok() && first.ok() && other->mark.time_ms() < first->mark.time_ms();
     if (!first.ok() || (other.ok() && !older)) return other;
   }

@@ -82,7 +82,7 @@ absl::StatusOr<NextPoint> ArchiveFollower::Find(int64_t time_ms, bool allow_stal
   // The newest marks may have arrived before their log.
   for (size_t i = inventory.backups.size(); absl::IsDataLoss(newest.status()) && i-- > 0;) {
     absl::StatusOr<Point> backup = finder.Find({.at_ms = inventory.backups[i].mark.time_ms()});
-    if (backup.ok()) newest = std::move(backup);
+    if (!LacksObject(backup.status())) newest = std::move(backup);
   }
   KDB_RETURN_IF_ERROR(newest.status());
   return AllRestored(*std::move(newest));

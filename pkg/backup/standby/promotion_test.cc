@@ -223,6 +223,51 @@ TEST_F(StandbyTest, AForcedPromotionOutlastsOneErrorThatComesLate) {
   replica_.before = nullptr;
 }
 
+// The archive has a gap, and a backup after it. The parameter is the number of the call to the
+// store that fails.
+class StandbyOneErrorTest : public StandbyTest, public ::testing::WithParamInterface<int> {
+ public:
+  static constexpr int kMostCalls = 64;
+
+ protected:
+  void SetUp() override {
+    StandbyTest::SetUp();
+    BeginStandby();
+    Write(1, "unarchived", 3);
+    cluster_.group(1).cut = End(1);
+    Pass(4);
+    ASSERT_NE(BackUpIfNeeded(), "");
+    Replicate();
+  }
+  void ExpectForcedToGive(const Records& wanted) {
+    int calls = 0;
+    replica_.before = [&](std::string_view, std::string_view) {
+      return ++calls == GetParam() ? absl::UnavailableError("503") : absl::OkStatus();
+    };
+    EXPECT_TRUE(ForcedGives(wanted));
+    EXPECT_TRUE(GetParam() < kMostCalls || calls < kMostCalls) << "some calls never fail";
+    replica_.before = nullptr;
+  }
+};
+
+TEST_P(StandbyOneErrorTest, AForcedPromotionTakesTheBackupWhileLaterLogIsLate) {
+  const Records of_backup = cluster_.Served();
+  Pass(3);
+  Replicate([](const std::string& name) { return name.find("/log/") == name.npos; });
+  ExpectForcedToGive(of_backup);
+}
+
+TEST_P(StandbyOneErrorTest, AForcedPromotionTakesTheLogWhileALaterBackupIsLate) {
+  Pass(2);
+  BackUp();
+  Pass(1);
+  Replicate([](const std::string& name) { return name.find("/pieces/") == name.npos; });
+  ExpectForcedToGive(cluster_.Served());
+}
+
+INSTANTIATE_TEST_SUITE_P(EachCall, StandbyOneErrorTest,
+                         ::testing::Range(1, StandbyOneErrorTest::kMostCalls + 1));
+
 TEST_F(StandbyTest, ADrillLeavesNoFence) {
   BeginStandby();
   ASSERT_TRUE(Request(catalog::Standby::DRILL).ok());
