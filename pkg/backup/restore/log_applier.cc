@@ -112,18 +112,18 @@ absl::Status LogApplier::ApplyAll(std::span<const raftnode::CommittedEntry> entr
 size_t LogApplier::StartReads(std::span<const raftnode::CommittedEntry> entries) {
   // The blocks of more reads would push each other out of a copy's cache.
   constexpr size_t kReadsAtOnce = 64;
-  // About this many dry runs of a short command take as long as one slow read. After that many in
-  // vain, samples find out when records are cold again.
-  constexpr uint64_t kMostInVain = 256;
-  constexpr uint64_t kSampleEvery = 16;
-  kv::DryRun dry_run(*state_);
+  // About this many dry runs of a short command take as long as one slow read. Once that many
+  // have started no read, samples find out when records are cold again.
+  constexpr uint64_t kMostWithoutRead = 256;
+  constexpr uint64_t kSampleEvery = 17;  // a prime, so that samples cover a repeated pipeline
   size_t count = 0;
   for (size_t reads = 0; count < entries.size() && reads < kReadsAtOnce; ++count) {
     const std::optional<std::string_view> batch = kv::BatchOf(entries[count].entry);
     if (!batch) continue;
     for (const kv::PlannedCommand& command : kv::PlanPrefetch(*batch)) {
-      if (++commands_since_read_ > kMostInVain && commands_since_read_ % kSampleEvery != 0)
+      if (++commands_since_read_ > kMostWithoutRead && commands_since_read_ % kSampleEvery != 0)
         continue;
+      kv::DryRun dry_run(*state_);
       // The execution meets any other error again.
       const bool is_cold = absl::IsOutOfRange(dry_run.Try(command, [] { return true; }));
       if (!is_cold || !dry_run.has_reads()) continue;

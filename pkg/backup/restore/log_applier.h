@@ -74,7 +74,7 @@ class LogApplier final : private hashcheck::HashListener {
   bool compare_hashes_ = false;
   bool goes_on_ = false;
   bool starts_reads_ = false;
-  uint64_t commands_since_read_ = 0;  // that a dry run has started
+  uint64_t commands_since_read_ = 0;  // since a dry run last started a read
   uint64_t term_ = 0;
   std::deque<backuppb::GroupMark> expected_;
   uint64_t checked_index_ = 0;

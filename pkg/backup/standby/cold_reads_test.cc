@@ -77,6 +77,16 @@ TEST_F(StandbyColdReadsTest, TakesSamplesOfCachedRecordsUntilOneIsCold) {
   EXPECT_LT(work.waits, 50);
 }
 
+TEST_F(StandbyColdReadsTest, SamplesFindColdRecordsThatAlternateWithCachedOnes) {
+  Begin(/*disk_starts_reads=*/true);
+  WriteHot(1000);
+  for (int i = 0; i < 200; ++i) {
+    WriteCold(1);
+    WriteHot(1);
+  }
+  EXPECT_LT(Replay().waits, 50);
+}
+
 TEST_F(StandbyColdReadsTest, TakesOnlySamplesIfTheDiskStartsNoReads) {
   Begin(/*disk_starts_reads=*/false);
   WriteCold(1000);

@@ -38,7 +38,7 @@ class ColdEngine final : public ForwardingEngine {
   // Whether a look-up can start its read without waiting. Those reads end with the next read_disk.
   bool starts_reads = false;
   size_t started_reads() const { return started_.size(); }
-  // Runs for each look-up that would not wait, also if its record is cached.
+  // Runs for each look-up that would not wait, even if its record is cached.
   std::function<void()> on_attempt = [] {};
 
  private:
