@@ -72,8 +72,10 @@ TEST_F(ReclaimTest, AFlushWithoutRoomGetsTheRoomOfDeletedKeys) {
   ASSERT_TRUE(absl::IsResourceExhausted(engine_->Flush()));
   snapshot.reset();
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(60);
-  while (!engine_->Flush().ok()) {
-    ASSERT_LT(std::chrono::steady_clock::now(), deadline);
+  for (absl::Status flushed = engine_->Flush(); !flushed.ok(); flushed = engine_->Flush()) {
+    ASSERT_LT(std::chrono::steady_clock::now(), deadline)
+        << flushed << "; the engine has " << engine_->ApproximateBytes() << " bytes in "
+        << ::testing::PrintToString(fs_.List("/db").value());
     ASSERT_TRUE(fs_.SyncDir("/db").ok());  // deleted files count until then
   }
 }
