@@ -115,7 +115,7 @@ size_t LogApplier::StartReads(std::span<const raftnode::CommittedEntry> entries)
   // About this many dry runs of a short command take as long as one slow read. Once that many
   // have started no read, samples find out when records are cold again.
   constexpr uint64_t kMostWithoutRead = 256;
-  constexpr uint64_t kSampleEvery = 17;  // a prime, so that samples cover a repeated pipeline
+  constexpr uint64_t kSampleEvery = 17;  // a prime, so that samples cover most pipelines
   size_t count = 0;
   for (size_t reads = 0; count < entries.size() && reads < kReadsAtOnce; ++count) {
     const std::optional<std::string_view> batch = kv::BatchOf(entries[count].entry);
