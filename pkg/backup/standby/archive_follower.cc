@@ -8,6 +8,7 @@
 #include "pkg/backup/final_marks.h"
 #include "pkg/backup/inventory.h"
 #include "pkg/backup/marks.h"
+#include "pkg/backup/restore/point_errors.h"
 #include "pkg/backup/standby/copy_memory.h"
 #include "pkg/backup/stored_log.h"
 #include "pkg/backup/time_text.h"
@@ -19,10 +20,6 @@ namespace {
 
 // An object with marks after the last point may begin one interval of uploads before it.
 constexpr int64_t kListedBeforeMs = 150'000;
-
-bool LacksObject(const absl::Status& status) {
-  return absl::IsNotFound(status) || absl::IsDataLoss(status);
-}
 
 bool HasManyWrites(const backuppb::Mark& from, const backuppb::Mark& to) {
   const uint64_t most = ArchiveFollower::kMostWritesInStep / CopyMemoryDivisor(to.groups_size());
@@ -82,7 +79,7 @@ absl::StatusOr<NextPoint> ArchiveFollower::Find(int64_t time_ms, bool allow_stal
   // The newest marks may have arrived before their log.
   for (size_t i = inventory.backups.size(); absl::IsDataLoss(newest.status()) && i-- > 0;) {
     absl::StatusOr<Point> backup = finder.Find({.at_ms = inventory.backups[i].mark.time_ms()});
-    if (!LacksObject(backup.status())) newest = std::move(backup);
+    if (!IsObjectError(backup.status())) newest = std::move(backup);
   }
   KDB_RETURN_IF_ERROR(newest.status());
   return AllRestored(*std::move(newest));
@@ -107,7 +104,7 @@ absl::StatusOr<NextPoint> ArchiveFollower::After(const Point& last, bool allow_s
   if (next.ok() && next->point.mark.demotion().index() != last.mark.demotion().index()) {
     return OrFirstFinal(*std::move(next));
   }
-  if (!LacksObject(next.status())) return next;
+  if (!IsObjectError(next.status())) return next;
   if (passed_over_ms_ > last_ms && (spans.empty() || spans.back().last_ms <= passed_over_ms_)) {
     return StaysAtFinalError(last);
   }
@@ -157,7 +154,7 @@ absl::StatusOr<std::vector<ArchiveFollower::Candidate>> ArchiveFollower::Candida
   for (const MarkSpan& span : spans) {
     if (is_beyond_step(span.first_ms)) break;
     const absl::StatusOr<const backuppb::Marks*> marks = MarksOf(span);
-    if (!marks.ok() && !LacksObject(marks.status())) return marks.status();
+    if (!marks.ok() && !IsObjectError(marks.status())) return marks.status();
     unusable.Update(marks.status());
     if (!marks.ok()) continue;
     for (const backuppb::Mark& mark : (*marks)->marks()) {
