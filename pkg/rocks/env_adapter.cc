@@ -12,6 +12,7 @@
 
 #include "pkg/base/mutex.h"
 #include "pkg/base/status.h"
+#include "pkg/rocks/manifest_tail.h"
 #include "pkg/storage/table_damage.h"
 #include "pkg/storage/without_waiting.h"
 
@@ -62,6 +63,17 @@ absl::Status FromCorruption(const std::string& message) {
   if (!IsOfUnknownFormat(message)) return storage::TableDamageError(message);
   return absl::UnimplementedError(fmt::format(
       "{}: a file was written by a newer release (run that one) or is damaged", message));
+}
+
+// After a failed switch to a new MANIFEST, RocksDB 7.8 takes the old one for obsolete, although
+// CURRENT still names it. A restart would then find no database. An unfinished checkpoint loses
+// its CURRENT first, because listings are sorted.
+absl::Status CheckNotCurrentManifest(FileSystem& fs, const std::string& path) {
+  const std::string dir = ParentOf(path);
+  if (!path.starts_with(dir + "/MANIFEST-")) return absl::OkStatus();
+  KDB_ASSIGN_OR_RETURN(const std::optional<std::string> current, ManifestOf(fs, dir));
+  if (current == path) return absl::FailedPreconditionError("CURRENT still names " + path);
+  return fs.SyncDir(dir);  // a failed sync may have left the old CURRENT on the disk
 }
 
 class SequentialFile final : public rocksdb::FSSequentialFile {
@@ -367,7 +379,9 @@ IOStatus EnvAdapter::DeleteDir(const std::string& dir, const IOOptions&, IODebug
 }
 
 IOStatus EnvAdapter::DeleteFile(const std::string& path, const IOOptions&, IODebugContext*) {
-  return ToRocks(fs_.Remove(path));
+  // RocksDB may hold its mutex here, so the check must not wait. A later purge tries again.
+  const absl::Status unused = CheckNotCurrentManifest(fs_, path);
+  return ToRocks(unused.ok() ? fs_.Remove(path) : unused);
 }
 
 IOStatus EnvAdapter::Truncate(const std::string& path, size_t size, const IOOptions&,

@@ -83,19 +83,6 @@ bool IsTorn(std::string_view log, size_t bad, size_t zeros) {
   return true;
 }
 
-// The name in CURRENT; nullopt when there is no database, or RocksDB will not open it.
-absl::StatusOr<std::optional<std::string>> ManifestOf(FileSystem& fs, const std::string& dir) {
-  absl::StatusOr<std::string> current = ReadFile(fs, dir + "/CURRENT");
-  if (absl::IsNotFound(current.status())) return std::nullopt;
-  KDB_RETURN_IF_ERROR(current.status());
-  if (!current->starts_with("MANIFEST-") || !current->ends_with('\n')) return std::nullopt;
-  current->pop_back();
-  if (current->find('/') != std::string::npos) return std::nullopt;
-  std::string path = fmt::format("{}/{}", dir, *current);
-  KDB_ASSIGN_OR_RETURN(const bool exists, fs.Exists(path));
-  return exists ? std::optional(std::move(path)) : std::nullopt;
-}
-
 absl::StatusOr<bool> EndsInZero(FileSystem& fs, const std::string& path) {
   KDB_ASSIGN_OR_RETURN(std::unique_ptr<File> file, fs.Open(path, OpenMode::kReadOnly));
   KDB_ASSIGN_OR_RETURN(const uint64_t size, file->Size());
@@ -114,6 +101,18 @@ size_t WithoutTornTail(std::string_view manifest) {
   const size_t zeros = std::max(manifest.find_last_not_of('\0') + 1, bad);
   if (zeros == bad) return walked.records;
   return IsTorn(manifest, bad, zeros) ? walked.records : manifest.size();
+}
+
+absl::StatusOr<std::optional<std::string>> ManifestOf(FileSystem& fs, const std::string& dir) {
+  absl::StatusOr<std::string> current = ReadFile(fs, dir + "/CURRENT");
+  if (absl::IsNotFound(current.status())) return std::nullopt;
+  KDB_RETURN_IF_ERROR(current.status());
+  if (!current->starts_with("MANIFEST-") || !current->ends_with('\n')) return std::nullopt;
+  current->pop_back();
+  if (current->find('/') != std::string::npos) return std::nullopt;
+  std::string path = fmt::format("{}/{}", dir, *current);
+  KDB_ASSIGN_OR_RETURN(const bool exists, fs.Exists(path));
+  return exists ? std::optional(std::move(path)) : std::nullopt;
 }
 
 absl::Status CutTornManifest(FileSystem& fs, const std::string& dir) {
