@@ -379,7 +379,7 @@ IOStatus EnvAdapter::DeleteDir(const std::string& dir, const IOOptions&, IODebug
 }
 
 IOStatus EnvAdapter::DeleteFile(const std::string& path, const IOOptions&, IODebugContext*) {
-  // RocksDB may hold its mutex here, so the check must not wait. A later purge tries again.
+  // RocksDB may hold its mutex here, so the check is not retried. A later purge tries again.
   const absl::Status unused = CheckNotCurrentManifest(fs_, path);
   return ToRocks(unused.ok() ? fs_.Remove(path) : unused);
 }

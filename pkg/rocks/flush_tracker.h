@@ -17,17 +17,16 @@ namespace kdb::rocks {
 class FlushTracker final : public rocksdb::EventListener {
  public:
   struct State {
-    uint64_t flushes = 0;   // completed
-    uint64_t errors = 0;    // that end flushes, too
-    rocksdb::Status error;  // the last
-    // An error rules compactions out until a flush completes. A flush without room is no such
-    // error: only a compaction can make that room.
-    bool failing = false;
+    uint64_t flushes = 0;          // completed
+    uint64_t errors = 0;           // that end flushes, too
+    rocksdb::Status error;         // the last
+    uint64_t manifest_errors = 0;  // since the last new MANIFEST (space/obsolete_files.h)
+    uint64_t recoveries = 0;       // from errors that stopped writes
     // The first that nobody can mend. RocksDB itself refuses writes only some time after it told
     // this.
     rocksdb::Status broken;
     absl::Status shortage;  // not OK: a flush waits until this is over
-    uint64_t changes = 0;   // of the above
+    uint64_t changes = 0;   // of what a flush waits for
   };
 
   State state() const {
@@ -48,11 +47,14 @@ class FlushTracker final : public rocksdb::EventListener {
     state_.shortage = shortage;
     NoteChangeLocked();
   }
+  void ForgetManifestErrors(uint64_t count) {
+    MutexLock lock(mu_);
+    state_.manifest_errors -= count;
+  }
 
   void OnFlushCompleted(rocksdb::DB*, const rocksdb::FlushJobInfo&) override {
     MutexLock lock(mu_);
     ++state_.flushes;
-    state_.failing = false;
     NoteChangeLocked();
   }
   void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) override {
@@ -60,9 +62,10 @@ class FlushTracker final : public rocksdb::EventListener {
     if (reason == rocksdb::BackgroundErrorReason::kCompaction && error->IsNoSpace()) return;
     MutexLock lock(mu_);
     ++state_.errors;
-    state_.failing = !state_.broken.ok() || !error->IsNoSpace() ||
-                     (reason != rocksdb::BackgroundErrorReason::kFlush &&
-                      reason != rocksdb::BackgroundErrorReason::kFlushNoWAL);
+    if (reason == rocksdb::BackgroundErrorReason::kManifestWrite ||
+        reason == rocksdb::BackgroundErrorReason::kManifestWriteNoWAL) {
+      ++state_.manifest_errors;
+    }
     state_.error = *error;
     if (!error->IsNoSpace() && state_.broken.ok()) state_.broken = *error;
     NoteChangeLocked();
@@ -72,6 +75,12 @@ class FlushTracker final : public rocksdb::EventListener {
   void OnErrorRecoveryBegin(rocksdb::BackgroundErrorReason, rocksdb::Status,
                             bool* auto_recovery) override {
     *auto_recovery = false;
+  }
+  void OnErrorRecoveryEnd(const rocksdb::BackgroundErrorRecoveryInfo& info) override {
+    if (info.old_bg_error.severity() < rocksdb::Status::kHardError) return;
+    MutexLock lock(mu_);
+    ++state_.recoveries;
+    state_.manifest_errors = 0;
   }
 
  private:

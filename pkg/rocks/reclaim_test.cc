@@ -58,11 +58,16 @@ TEST_F(ReclaimTest, TheRoomOfKeysIsGivenBackOnADiskThatFillsUp) {
   ExpectReclaimed();
 }
 
-TEST_F(ReclaimTest, AFlushWithoutRoomGetsTheRoomOfDeletedKeys) {
+// The parameter is how many writes of the MANIFEST also fail.
+class FlushWithoutRoomTest : public ReclaimTest, public ::testing::WithParamInterface<uint64_t> {};
+INSTANTIATE_TEST_SUITE_P(ManifestErrors, FlushWithoutRoomTest, ::testing::Values(0, 1));
+
+TEST_P(FlushWithoutRoomTest, GetsTheRoomOfDeletedKeys) {
   auto snapshot = engine_->NewSnapshot();  // holds the deleted keys until the flush has failed
   auto batch = engine_->NewBatch();
   for (int i = 0; i < kKeys; ++i) batch->Delete(fmt::format("key{:03}", i));
   ASSERT_TRUE(engine_->Write(*batch).ok() && engine_->Flush().ok());
+  fs_.faults().Fail(FsOp::kWrite, "MANIFEST", 0, absl::ResourceExhaustedError("full"), GetParam());
   fs_.SetCapacity(3'500'000);
   batch->Clear();
   std::string value(900'000, 0);

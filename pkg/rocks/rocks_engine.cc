@@ -28,6 +28,7 @@
 #include "pkg/rocks/rocks_readers.h"
 #include "pkg/rocks/size_book.h"
 #include "pkg/rocks/space/level0.h"
+#include "pkg/rocks/space/obsolete_files.h"
 #include "pkg/rocks/space/reclaimer.h"
 #include "pkg/rocks/table_sizes.h"
 #include "pkg/rocks/without_counters.h"
@@ -89,8 +90,10 @@ class RocksEngine final : public storage::Engine {
     metrics_->Refresh(*db);
     const MeasureRoom room = [this] { return Room(); };
     level0_.emplace(*db, options_, room);
-    reclaimer_.emplace(Reclaimer::Parts{*db, *dead_, *sizes_, *cuts_, *level0_, *metrics_, clock_,
-                                        room, [this] { return HasCheckpoint(); }});
+    obsolete_.emplace(*db, *flushes_);
+    reclaimer_.emplace(Reclaimer::Parts{*db, *dead_, *sizes_, *cuts_, *level0_, *obsolete_,
+                                        *metrics_, clock_, room,
+                                        [this] { return HasCheckpoint(); }});
     if (!disk_) return absl::OkStatus();
     reclaim_thread_ = NewThreadExecutor("reclaim");
     ReclaimRegularly(*reclaim_thread_);
@@ -280,7 +283,7 @@ class RocksEngine final : public storage::Engine {
     reclaiming_ = true;
     patience_->RunJob(
         [this] {
-          while (!stopping_ && !flushes_->state().failing && reclaimer_->Step()) {
+          while (!stopping_ && flushes_->state().broken.ok() && reclaimer_->Step()) {
           }
         },
         /*is_flush=*/false);
@@ -313,8 +316,9 @@ class RocksEngine final : public storage::Engine {
   // After a full disk RocksDB refuses writes until it is resumed. Not tried in vain: the flush
   // would only fail again. At the end nobody has time for it.
   bool ResumeWhenThereIsRoom() {
-    return !stopping_ && HasRoom() &&
-           flusher_->Resume([this] { return reclaimer_->compacting(); }).ok();
+    if (stopping_ || !HasRoom()) return false;
+    const auto compacting = [this] { return reclaimer_->compacting(); };
+    return obsolete_->Resume([&] { return flusher_->Resume(compacting); }).ok();
   }
 
   absl::Status CheckAlive() const {
@@ -351,6 +355,7 @@ class RocksEngine final : public storage::Engine {
   std::unique_ptr<rocksdb::DB> db_;
   std::optional<Flusher> flusher_;        // of db_, once that is open
   mutable std::optional<Level0> level0_;  // likewise
+  std::optional<ObsoleteFiles> obsolete_;
   mutable std::optional<Reclaimer> reclaimer_;
   mutable ReadPool read_pool_;
   std::unique_ptr<Executor> reclaim_thread_;  // null without disk_

@@ -78,6 +78,10 @@ bool Reclaimer::Step() {
 absl::StatusOr<bool> Reclaimer::Work() {
   const Clock::Duration start = parts_.clock.Monotonic();
   const DiskRoom room = BesideSnapshot(parts_.room(), state_bytes_, dead_bytes_);
+  KDB_ASSIGN_OR_RETURN(const bool can_free, parts_.obsolete.RenewManifest(room.with_reserve));
+  // With ample room, obsolete files can wait for the next flush.
+  if (room.pressure != DiskRoom::Pressure::kNone) KDB_RETURN_IF_ERROR(parts_.obsolete.Purge());
+  if (!can_free) return false;
   const auto pressure = static_cast<size_t>(room.pressure);
   const bool automatic = parts_.level0.automatic();
   const uint64_t horizon = Horizon(room.pressure);

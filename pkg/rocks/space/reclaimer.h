@@ -19,6 +19,7 @@
 #include "pkg/rocks/engine_metrics.h"
 #include "pkg/rocks/space/dead_bytes.h"
 #include "pkg/rocks/space/level0.h"
+#include "pkg/rocks/space/obsolete_files.h"
 #include "pkg/rocks/space/planner.h"
 #include "pkg/rocks/space/table_cuts.h"
 
@@ -37,6 +38,7 @@ class Reclaimer {
     SizeBook& sizes;
     TableCuts& cuts;
     Level0& level0;
+    ObsoleteFiles& obsolete;
     EngineMetrics& metrics;
     const Clock& clock;
     MeasureRoom room;

@@ -3,7 +3,9 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <map>
+#include <thread>
 
 #include "pkg/base/random.h"
 #include "pkg/rocks/env_adapter.h"
@@ -27,6 +29,7 @@ class ReclaimerTest : public ::testing::Test {
 
   void Open(bool with_samples) {
     reclaimer_.reset();
+    obsolete_.reset();
     level0_.reset();
     db_.reset();
     rocksdb::Options options = RocksOptions({.block_cache_bytes = 1 << 20});
@@ -35,7 +38,7 @@ class ReclaimerTest : public ::testing::Test {
     options.max_manifest_file_size = options.target_file_size_base = 32 << 10;
     options.blob_file_size = options.max_bytes_for_level_base = 128 << 10;
     options.disable_auto_compactions = true;
-    options.listeners = {dead_, sizes_};
+    options.listeners = {dead_, sizes_, flushes_};
     options.sst_partitioner_factory = cuts_;
     options.table_properties_collector_factories = {NewTableSizesFactory()};
     if (with_samples)
@@ -45,8 +48,10 @@ class ReclaimerTest : public ::testing::Test {
     db_.reset(db);
     const MeasureRoom room = [this] { return RoomOn(*fs_.DiskSpace("/db"), {.full_percent = 50}); };
     level0_.emplace(*db, options, room);
-    reclaimer_.emplace(Reclaimer::Parts{*db, *dead_, *sizes_, *cuts_, *level0_, metrics_, clock_,
-                                        room, [this] { return has_checkpoint_; }});
+    obsolete_.emplace(*db, *flushes_);
+    reclaimer_.emplace(Reclaimer::Parts{*db, *dead_, *sizes_, *cuts_, *level0_, *obsolete_,
+                                        metrics_, clock_, room,
+                                        [this] { return has_checkpoint_; }});
     unlogged_.disableWAL = true;
   }
   // Spreads consecutive numbers over the partition.
@@ -85,11 +90,19 @@ class ReclaimerTest : public ::testing::Test {
     const FileSystem::Space space = *fs_.DiskSpace("/db");
     fs_.SetCapacity(space.total_bytes - space.available_bytes + bytes);
   }
+  absl::Status Resume() {
+    return obsolete_->Resume([this] { return db_->Resume(); });
+  }
+  uint64_t Free() {
+    EXPECT_TRUE(fs_.SyncDir("/db").ok());
+    return fs_.DiskSpace("/db")->available_bytes;
+  }
   double Metric(const std::string& name) {
     return registry_.AddGauge("kdb_rocksdb_" + name, "").Value();
   }
   double Stored() { return static_cast<double>(Layout::Of(*db_).bytes()); }
   void TearDown() override {
+    ASSERT_NE(db_, nullptr);
     std::map<std::string, std::string> found;
     const auto it = NewRocksIterator(*db_, {}, {}, {});
     for (it->SeekToFirst(); it->Valid(); it->Next()) found.emplace(it->key(), it->value());
@@ -106,11 +119,13 @@ class ReclaimerTest : public ::testing::Test {
   const std::shared_ptr<DeadBytes> dead_ = std::make_shared<DeadBytes>();
   const std::shared_ptr<SizeBook> sizes_ = std::make_shared<SizeBook>();
   const std::shared_ptr<TableCuts> cuts_ = std::make_shared<TableCuts>();
+  const std::shared_ptr<FlushTracker> flushes_ = std::make_shared<FlushTracker>();
   rocksdb::WriteOptions unlogged_;
   std::map<std::string, std::string> model_;
   bool has_checkpoint_ = false;
   std::unique_ptr<rocksdb::DB> db_;
   std::optional<Level0> level0_;
+  std::optional<ObsoleteFiles> obsolete_;
   std::optional<Reclaimer> reclaimer_;
 };
 
@@ -406,6 +421,105 @@ TEST(PlannerTest, ManySmallBlobFilesAreMerged) {
   };
   EXPECT_EQ(grow_to(4000), 0U);
   EXPECT_EQ(grow_to(4005), 4005U);
+}
+
+TEST_F(ReclaimerTest, DeletesTheTablesThatAGetUsedDuringTheirCompaction) {
+  for (int i = 0; i < 4000; ++i) Put(Key(i), kSmall);
+  ASSERT_TRUE(db_->Flush({}).ok());
+  std::atomic<bool> compacted = false;
+  fs_.faults().SetHook([&](FsOp op, const std::string&) {
+    if (op != FsOp::kRead || compacted.exchange(true)) return absl::OkStatus();
+    std::thread([this] {
+      for (int i = 0; i < 4000; ++i) Delete(Key(i));
+      LeaveFree(500'000);
+      Settle();
+    }).join();
+    return absl::OkStatus();
+  });
+  std::string value;
+  EXPECT_TRUE(db_->Get({}, Key(7), &value).ok());
+  fs_.faults().Clear();
+  ASSERT_EQ(Stored(), 0);
+
+  reclaimer_->Step();
+  EXPECT_GT(Free(), 2'000'000);
+}
+
+TEST_F(ReclaimerTest, ListsTheDirectoryOnlyAfterAChange) {
+  LoadMixed();
+  LeaveFree(500'000);
+  Settle();
+  int listings = 0;
+  fs_.faults().SetHook([&](FsOp op, const std::string&) {
+    listings += op == FsOp::kList ? 1 : 0;
+    return absl::OkStatus();
+  });
+  reclaimer_->Step();
+  fs_.faults().Clear();
+  EXPECT_EQ(listings, 0);
+}
+
+// The first error closes the MANIFEST. The second error hits the new one, or its CURRENT.
+TEST_F(ReclaimerTest, TheDatabaseOpensAfterAFailedSwitchToANewManifest) {
+  LoadMixed();
+  for (const char* second : {"MANIFEST", ".dbtmp"}) {
+    SCOPED_TRACE(second);
+    for (const char* file : {"MANIFEST", second}) {
+      fs_.faults().Fail(FsOp::kWrite, file, 0, absl::ResourceExhaustedError("full"));
+      ASSERT_TRUE(db_->SetOptions({{"report_bg_io_stats", "false"}}).IsNoSpace());
+    }
+    ASSERT_TRUE(obsolete_->Purge().ok());
+    ASSERT_NO_FATAL_FAILURE(Open(/*with_samples=*/true));
+  }
+}
+
+// The failed write may have reached the disk, so its table must stay while that MANIFEST counts.
+TEST_F(ReclaimerTest, KeepsTheTableOfAFailedFlushUntilThereIsANewManifest) {
+  for (int i = 0; i < 4000; ++i) Put(Key(i), kSmall);
+  fs_.faults().Fail(FsOp::kSync, "MANIFEST", 0, absl::ResourceExhaustedError("full"));
+  ASSERT_TRUE(db_->Flush({}).IsNoSpace());
+  ASSERT_TRUE(db_->PauseBackgroundWork().ok() && db_->ContinueBackgroundWork().ok());
+
+  LeaveFree(1000);
+  EXPECT_FALSE(reclaimer_->Step());
+  EXPECT_LE(Free(), 1000);
+
+  LeaveFree(500'000);
+  reclaimer_->Step();
+  EXPECT_GT(Free(), 2'000'000);
+  EXPECT_EQ(Resume(), absl::OkStatus());
+}
+
+TEST_F(ReclaimerTest, ResumesAfterAManifestErrorThatLeftDeletionsEnabled) {
+  const absl::Status full = absl::ResourceExhaustedError("full");
+  Put(Key(0), kSmall);
+  fs_.faults().Fail(FsOp::kWrite, ".sst", 0, full);
+  ASSERT_TRUE(db_->Flush({}).IsNoSpace());
+  fs_.faults().Fail(FsOp::kWrite, "MANIFEST", 0, full);
+  ASSERT_TRUE(db_->SetOptions({{"report_bg_io_stats", "false"}}).IsNoSpace());
+  EXPECT_EQ(Resume(), absl::OkStatus());
+  Open(/*with_samples=*/true);
+}
+
+TEST_F(ReclaimerTest, DeletionsGoOnAfterEveryKindOfResume) {
+  const absl::Status full = absl::ResourceExhaustedError("full");
+  const auto expect_deletions = [this] {
+    ASSERT_TRUE(WriteFileDurably(fs_, "/db/000001.sst", "obsolete").ok());
+    ASSERT_TRUE(db_->SetOptions({{"report_bg_io_stats", "false"}}).ok());  // a change for Purge
+    ASSERT_TRUE(obsolete_->Purge().ok());
+    EXPECT_FALSE(*fs_.Exists("/db/000001.sst"));
+  };
+  EXPECT_EQ(Resume(), absl::OkStatus());  // without an error
+  expect_deletions();
+
+  Put(Key(0), kSmall);
+  fs_.faults().Fail(FsOp::kWrite, ".sst", 0, full, /*count=*/2);
+  ASSERT_TRUE(db_->Flush({}).IsNoSpace());
+  EXPECT_TRUE(absl::IsResourceExhausted(Resume()));
+  expect_deletions();
+
+  EXPECT_EQ(Resume(), absl::OkStatus());
+  expect_deletions();
 }
 
 }  // namespace
