@@ -21,7 +21,7 @@ class FlushTracker final : public rocksdb::EventListener {
     uint64_t errors = 0;           // that end flushes, too
     rocksdb::Status error;         // the last
     uint64_t manifest_errors = 0;  // since the last new MANIFEST (space/obsolete_files.h)
-    uint64_t recoveries = 0;       // from errors that stopped writes
+    uint64_t recoveries = 0;       // each has enabled deletions
     // The first that nobody can mend. RocksDB itself refuses writes only some time after it told
     // this.
     rocksdb::Status broken;
@@ -77,7 +77,8 @@ class FlushTracker final : public rocksdb::EventListener {
     *auto_recovery = false;
   }
   void OnErrorRecoveryEnd(const rocksdb::BackgroundErrorRecoveryInfo& info) override {
-    if (info.old_bg_error.severity() < rocksdb::Status::kHardError) return;
+    // RocksDB only forgets a soft error, such as a compaction's without room.
+    if (info.old_bg_error.severity() == rocksdb::Status::kSoftError) return;
     MutexLock lock(mu_);
     ++state_.recoveries;
     state_.manifest_errors = 0;

@@ -25,9 +25,9 @@ class ObsoleteFiles {
   // Deletes the files that a Get still used when their compaction ended. Lists the directory, but
   // only if the tables or their readers have changed since the last call.
   absl::Status Purge();
-  // After a failed write of the MANIFEST, RocksDB 7.8 deletes nothing until Resume succeeds,
-  // because that MANIFEST may name any file. A new MANIFEST removes the reason, so this method
-  // writes one, if the disk has the room. False: compactions cannot free room yet.
+  // After a background job's failed write of the MANIFEST, RocksDB 7.8 deletes nothing until
+  // Resume, because that MANIFEST may name any file. A new MANIFEST removes the reason, so this
+  // method writes one, if the disk has the room. False: compactions cannot free room yet.
   absl::StatusOr<bool> RenewManifest(uint64_t free_bytes);
   // Runs `resume`, which calls DB::Resume. That call may also enable deletions, so Purge and
   // RenewManifest wait meanwhile. UNAVAILABLE: another thread is resuming.

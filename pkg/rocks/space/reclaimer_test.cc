@@ -520,6 +520,14 @@ TEST_F(ReclaimerTest, DeletionsGoOnAfterEveryKindOfResume) {
 
   EXPECT_EQ(Resume(), absl::OkStatus());
   expect_deletions();
+  EXPECT_EQ(Resume(), absl::OkStatus());  // without an error, but RocksDB 7.8 now recovers anyway
+  expect_deletions();
+
+  fs_.faults().Fail(FsOp::kWrite, ".sst", 0, full);
+  const std::string table = Layout::Of(*db_).levels[0].at(0).name;
+  ASSERT_TRUE(db_->CompactFiles({}, {table}, /*output_level=*/6).IsNoSpace());  // a soft error
+  EXPECT_EQ(Resume(), absl::OkStatus());
+  expect_deletions();
 }
 
 }  // namespace
