@@ -18,13 +18,13 @@ namespace kdb::rocks {
 // is about had not returned. A damaged record stays in if its end is there, or data follows it.
 size_t WithoutTornTail(std::string_view manifest);
 
-// Returns the path of the MANIFEST that CURRENT names; nullopt when `dir` has no database, or
-// RocksDB will not open it.
-absl::StatusOr<std::optional<std::string>> ManifestOf(FileSystem& fs, const std::string& dir);
-
 // Cuts such a record off the MANIFEST of the database in `dir`, durably. Does nothing where there
 // is none, and leaves what is wrong otherwise for RocksDB to say. FAILED_PRECONDITION: another
 // process has the database open.
 absl::Status CutTornManifest(FileSystem& fs, const std::string& dir);
+
+// Returns the path of the MANIFEST that CURRENT names; nullopt when `dir` has no database, or
+// RocksDB will not open it.
+absl::StatusOr<std::optional<std::string>> ManifestOf(FileSystem& fs, const std::string& dir);
 
 }  // namespace kdb::rocks

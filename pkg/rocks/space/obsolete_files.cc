@@ -51,13 +51,13 @@ absl::Status ObsoleteFiles::Purge() {
 absl::StatusOr<bool> ObsoleteFiles::RenewManifest(uint64_t free_bytes) {
   MutexLock lock(mu_);
   // The new MANIFEST answers only the errors that came before it.
-  const uint64_t errors = errors_.state().manifest_errors;
+  const uint64_t errors = flushes_.state().manifest_errors;
   if (errors == 0) return true;
   // A failed try would leave a part of a MANIFEST behind.
   if (free_bytes < RoomForManifest(Layout::Of(db_))) return false;
   // Setting any option writes to the MANIFEST, and the first write after an error starts a new one.
   KDB_RETURN_IF_ERROR(FromRocks(db_.SetOptions({{"report_bg_io_stats", "false"}})));
-  errors_.ForgetManifestErrors(errors);
+  flushes_.ForgetManifestErrors(errors);
   for (uint64_t i = 0; kManifestErrorDisablesDeletions && i < errors; ++i) {
     KDB_RETURN_IF_ERROR(EnableDeletionsOnce(db_));
   }
@@ -78,11 +78,11 @@ absl::Status ObsoleteFiles::Resume(absl::FunctionRef<rocksdb::Status()> resume) 
 // deletions enabled, so this method disables them.
 absl::Status ObsoleteFiles::ResumeWithoutDeletionsLocked(
     absl::FunctionRef<rocksdb::Status()> resume) {
-  const uint64_t recoveries = errors_.state().recoveries;
+  const uint64_t recoveries = flushes_.state().recoveries;
   KDB_RETURN_IF_ERROR(FromRocks(db_.DisableFileDeletions()));
   absl::Status status = FromRocks(resume());
   // A recovery has already enabled deletions. A second call could overrule a newer error.
-  if (errors_.state().recoveries == recoveries) status.Update(EnableDeletionsOnce(db_));
+  if (flushes_.state().recoveries == recoveries) status.Update(EnableDeletionsOnce(db_));
   return status;
 }
 

@@ -19,8 +19,8 @@ namespace kdb::rocks {
 // Thread-safe.
 class ObsoleteFiles {
  public:
-  // Both outlive this object, and `errors` listens to `db`.
-  ObsoleteFiles(rocksdb::DB& db, FlushTracker& errors) : db_(db), errors_(errors) {}
+  // Both outlive this object, and `flushes` listens to `db`.
+  ObsoleteFiles(rocksdb::DB& db, FlushTracker& flushes) : db_(db), flushes_(flushes) {}
 
   // Deletes the files that a Get still used when their compaction ended. Lists the directory, but
   // only if the tables or their readers have changed since the last call.
@@ -38,7 +38,7 @@ class ObsoleteFiles {
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   rocksdb::DB& db_;
-  FlushTracker& errors_;
+  FlushTracker& flushes_;
   std::atomic<bool> resuming_ = false;
   Mutex mu_;  // held over I/O, because two calls that enable deletions must not overlap
   // The number of RocksDB's current version, and the count of versions in use, at the last Purge.
