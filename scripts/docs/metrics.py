@@ -30,7 +30,7 @@ def registered(root: pathlib.Path) -> tuple[dict[str, str], list[str]]:
     """Returns each metric's table row by name, and the violations of the naming rules."""
     metrics, errors = {}, []
     for path in sorted(path for folder in ("pkg", "operator", "cmd") for path in root.glob(f"{folder}/**/*.[ch]*")):
-        if path.name.endswith("_test.cc"):
+        if path.name.endswith(("_test.cc", "_test.h")):
             continue
         text = path.read_text()
         found = METRIC.findall(text)
