@@ -4,6 +4,7 @@ process_test(upgrade_move upgrade_move_test PARALLEL 180)
 process_test(finalize finalize_test PARALLEL 60)
 process_test(kept_backups backup_test QUICK PARALLEL 30)
 process_test(kept_clusters cluster_test QUICK PARALLEL 35)
+process_test(kept_standbys standby_test PARALLEL 50)
 
 python_test(e2e.released_names names ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR}/bin)
 set_tests_properties(e2e.released_names PROPERTIES LABELS unit TIMEOUT ${KDB_TEST_SECONDS})

@@ -11,7 +11,9 @@ from e2e.harness import run
 from e2e.harness.backups import EmptyServers, Tool, fill, keys_of, rest_of, run_all
 from e2e.harness.cluster import Failure, wait_for
 from e2e.harness.two_groups import CheckingClient, expect, two_groups
+from e2e.releases.contents import documents
 from e2e.releases.sharing import check_sharing, fill_databases, write_sharing
+from e2e.releases.timers import check_timers, write_timers
 
 HERE = pathlib.Path(__file__).resolve().parent
 
@@ -47,7 +49,9 @@ def add(test):
         tool = Tool(test, test.work / "store", ",".join(p["address"] for p in cluster.processes("meta")))
         with CheckingClient(cluster) as client:
             fill(client, elements=300)
-            expected = {"sharing": write_sharing(cluster.ctl_until_done, client), "backup": contents(client)}
+            run_all(client, documents("backup"))
+            timers = {"backup": write_timers(client, "backup")}
+            expected = {"sharing": write_sharing(cluster.ctl_until_done, client), "timers": timers, "backup": contents(client)}
         archive = tool.start("archive", "--interval", "1s")
         wait_for("a backup", lambda: tool.objects("backups"), 60)
         with CheckingClient(cluster) as client:
@@ -57,6 +61,8 @@ def add(test):
             run_all(client, [("MULTI",), ("INCR", "far"), ("INCR", "far"), ("EXEC",), ("EVAL", "redis.call('set', KEYS[1], 1)", 1, "near")])
             fill_databases(client)
             expire_and_watch(client)
+            run_all(client, documents("newest"))
+            timers["newest"] = write_timers(client, "newest")
             expected["newest"] = contents(client)
         time.sleep(6)  # for a hash check after the last write, and its verdict
         archive.terminate()
@@ -88,6 +94,9 @@ def restore_all(test):
                     if "sharing" in expected:
                         check_sharing(target.ctl, client, expected["sharing"])
                     found = contents(client)
+                if "timers" in expected:
+                    with target.client() as client:
+                        check_timers(client, expected["timers"][point])
             expect(f"{archive.name}, {point}: keys that differ", set(found["keys"].items()) ^ set(expected[point]["keys"].items()), set())
             expect(f"{archive.name}, {point}", found, expected[point])
     return test.add(backups=len(archives))

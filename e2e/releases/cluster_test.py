@@ -22,8 +22,10 @@ from e2e.harness.ledger import key_in_slot
 from e2e.harness.redis_client import command
 from e2e.harness.rescues import ACCEPT, await_fenced, await_no_leader, check_end, check_owners, rescue_args
 from e2e.harness.two_groups import expect
+from e2e.releases.contents import documents
 from e2e.releases.keep import pack
 from e2e.releases.sharing import check_sharing, write_sharing
+from e2e.releases.timers import check_timers, write_timers
 
 HERE = pathlib.Path(__file__).resolve().parent
 META, LOW, LOST, HIGH = 0, 1, 2, 3  # group ids
@@ -137,6 +139,8 @@ def add(test):
         expected = {"report": check_end(cluster, [LOST]), "hold_end": time.time() + HOLD_S}
         with cluster.client() as client:
             expected["sharing"] = write_sharing(cluster.ctl, client)
+            run_all(client, documents("cluster"))
+            expected["timers"] = write_timers(client, "cluster")
             run_all(client, [("CONFIG", "SET", "expiry-hold", HOLD_S), *(("SET", key, "held", "PX", 1) for key in DUE)])
             expected["contents"] = contents(client)
         store = back_up_a_loan(test, cluster)
@@ -151,13 +155,13 @@ def add(test):
 
 
 @contextlib.contextmanager
-def started(test, archive):
+def started(test, archive, name=None, gids=(LOW, HIGH)):
     """Starts the kept servers on free ports, and tells each group its new address."""
-    cluster = Deployment(test, f"{archive.name}-cluster", metas=0, proxies=0)
+    cluster = Deployment(test, name or f"{archive.name}-cluster", metas=0, proxies=0)
     with tarfile.open(archive) as kept:
         kept.extractall(cluster.dir)
     cluster.meta = [cluster.server("meta", "meta")]
-    cluster.groups = {gid: [cluster.server("kv", f"kv-{gid}")] for gid in (LOW, HIGH)}
+    cluster.groups = {gid: [cluster.server("kv", f"kv-{gid}")] for gid in gids}
     cluster.proxies = [cluster.server("proxy", "proxy")]
     try:
         for gid, [server] in {META: cluster.meta, **cluster.groups}.items():
@@ -207,6 +211,8 @@ def check_cluster(cluster, expected):
     check_owners(cluster)
     with cluster.client() as client:
         check_contents(client, expected, expected["counter"] + 2)
+        if "timers" in expected:
+            check_timers(client, expected["timers"])
 
 
 def check_backup(test, name, store, expected):
@@ -219,6 +225,8 @@ def check_backup(test, name, store, expected):
             check_contents(client, expected, expected["counter"])
             if "sharing" in expected:
                 check_sharing(target.ctl, client, expected["sharing"])
+            if "timers" in expected:
+                check_timers(client, expected["timers"])
 
 
 def open_cluster(test, archive):

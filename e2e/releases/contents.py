@@ -1,5 +1,6 @@
 """The commands that fill a kept data directory, in two parts: the first is flushed, the second is only in the raft log."""
 
+import json
 import random
 
 FAR_MS = 4_102_444_800_000  # the year 2100
@@ -106,3 +107,16 @@ def collections(part: str) -> list[tuple[object, ...]]:
                      *(("XADD", f"{name}:stream", n + 1, "f", n) for n in range(size)), ("XGROUP", "CREATE", f"{name}:stream", "g", 0),
                      ("XREADGROUP", "GROUP", "g", "c", "COUNT", 2, "STREAMS", f"{name}:stream", ">")]
     return commands
+
+
+def documents(part: str) -> list[tuple[object, ...]]:
+    """Small and large JSON documents, and a stream with a released entry and its own settings for producers."""
+    commands: list[tuple[object, ...]] = [("SELECT", TYPES_DATABASE)]
+    for size in (3, 3000):
+        key = f"{part}:{size}:document"
+        value = {"name": "Zo\u00eb", "price": 1.5, "sold": False, "note": None, "items": [{"id": n, "tags": ["a", "b"]} for n in range(size)]}
+        commands += [("JSON.SET", key, "$", json.dumps(value)), ("JSON.NUMINCRBY", key, "$.price", 2), ("JSON.DEL", key, "$.items[1]"),
+                     ("JSON.ARRAPPEND", key, "$.items[0].tags", '"c"'), ("PEXPIREAT", key, FAR_MS)]
+    key = f"{part}:released"
+    return [*commands, ("XADD", key, 1, "f", "v"), ("XCFGSET", key, "IDMP-MAXSIZE", 7), ("XGROUP", "CREATE", key, "g", 0),
+            ("XREADGROUP", "GROUP", "g", "c", "STREAMS", key, ">"), ("XNACK", key, "g", "FAIL", "IDS", 1, "1-0"), ("SELECT", 0)]

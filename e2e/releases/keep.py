@@ -9,10 +9,11 @@ import tarfile
 import tempfile
 import time
 
-from e2e.harness.cluster import Cluster, wait_for
-from e2e.releases.contents import JOURNAL_KEYS, filler, flushed, journal_block, unflushed
+from e2e.harness.cluster import Cluster, Failure, wait_for
+from e2e.releases.contents import JOURNAL_KEYS, documents, filler, flushed, journal_block, unflushed
 from e2e.releases.sharing import overflow_caches, shared_keys, take_job, write_sharing
 from e2e.releases.stored import connect, read_collections, read_stored, write, write_collections
+from e2e.releases.timers import write_timers
 
 HERE = pathlib.Path(__file__).resolve().parent
 MOST_BYTES = 300_000  # of an archive: they stay in the repository for good
@@ -64,19 +65,25 @@ def keep(build: pathlib.Path, archive: pathlib.Path) -> None:
         with cluster:
             write(cluster.port, flushed(int(time.time() * 1000)))
             write_collections(cluster.port, "flushed")
+            write(cluster.port, documents("flushed"))
             with connect(cluster.port) as client:
+                write_timers(client, "flushed")
                 sharing = write_sharing(cluster.ctl_until_done, client)
             cluster.stop()
             cluster.start()
             kept = {kind: leave_one(cluster, gid) for kind, gid in KINDS.items()}
             write_collections(cluster.port, "unflushed")
+            write(cluster.port, documents("unflushed"))
             with connect(cluster.port) as client:
+                timers = write_timers(client, "unflushed")
                 overflow_caches(client, "late")
                 take_job(client)
             write(cluster.port, [*filler(JOURNAL_KEYS), *unflushed(), journal_block()])
             wait_for("the look-up journal", lambda: any((cluster.dir / kept["kv"]).glob("lookups/*")), 10)
             with connect(cluster.port) as client:
-                expected = {**describe(cluster), "sharing": {**sharing, "keys": shared_keys(client)}}
+                expected = {**describe(cluster), "sharing": {**sharing, "keys": shared_keys(client)}, "timers": timers}
+            if not (cluster.dir / kept["kv"] / "anchor").exists():
+                raise Failure("the kv server has written no anchor file")
             cluster.demo.send_signal(signal.SIGSTOP)  # else it would start them again
             cluster.kill(kept.values())
             time.sleep(1)

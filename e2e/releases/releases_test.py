@@ -12,6 +12,7 @@ from e2e.harness.cluster import SHARED_DISK, SMALL_SEGMENTS, Failure, die_with_p
 from e2e.harness.redis_client import Client
 from e2e.releases.sharing import check_sharing
 from e2e.releases.stored import HALVES, check_stored, compare, connect, slots_by_group
+from e2e.releases.timers import check_timers
 
 HERE = pathlib.Path(__file__).resolve().parent
 GROUPS = {"meta": 0, "kv": 1}
@@ -105,8 +106,12 @@ def check_data(servers, expected, sample=False):
     if "sharing" in expected:
         with connect(servers.redis_port) as client:
             check_sharing(servers.output, client, expected["sharing"])
-    if "cannot read the look-up journal" in (servers.dir / "kv.log").read_text(errors="replace"):
-        raise Failure(f"the look-up journal was not read, see {servers.dir / 'kv.log'}")
+    if "timers" in expected:
+        with connect(servers.redis_port) as client:
+            check_timers(client, expected["timers"])
+    for name, warning in (("look-up journal", "cannot read the look-up journal"), ("anchor file", "starting without an anchor")):
+        if warning in (servers.dir / "kv.log").read_text(errors="replace"):
+            raise Failure(f"the {name} was not read, see {servers.dir / 'kv.log'}")
 
 
 def move_half(servers):
