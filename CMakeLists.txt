@@ -1,7 +1,7 @@
 cmake_minimum_required(VERSION 3.25)
 include(cmake/Compiler.cmake)
 # The programs, the package and the image take their version from here. `make manifests` writes it into the charts.
-project(eraftkdb VERSION 0.10.0 LANGUAGES CXX)
+project(eraftkdb VERSION 0.11.0 LANGUAGES CXX)
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)

@@ -283,8 +283,8 @@ upgrade-test:  ## a rolling upgrade under load from the programs in OLD=dir to N
 	@cd e2e/chaos && CGO_ENABLED=0 go build -mod=readonly -o $(CURDIR)/build/kdb-chaos .
 	@build/kdb-chaos run --dir build/upgrade --upgrade-from "$(OLD)" $(if $(NEW),--binaries "$(NEW)") $(if $(SEED),--seed $(SEED))
 
-# The commit of the release that an upgrade can go back to: 0.9.0.
-PREVIOUS_COMMIT := 781d281f
+# The commit of the release that an upgrade can go back to: 0.10.0.
+PREVIOUS_COMMIT := 0d8d1067
 PREVIOUS := build/previous/$(PREVIOUS_COMMIT)
 .PHONY: previous-release downgrade-test
 previous-release: build-deps  ## the programs of the previous release, built once from its commit: build/previous/COMMIT/bin

@@ -9,7 +9,7 @@
 name: eraftkdb-replicas
 
 x-program: &program
-  image: eraftkdb/eraftkdb:0.10.0
+  image: eraftkdb/eraftkdb:0.11.0
   pull_policy: never
   environment:
     KDB_META: meta-1:8080,meta-2:8080,meta-3:8080

@@ -1,7 +1,7 @@
 # One durable node on localhost:6379. Run `make image` first, then `docker compose up --wait`. See docs/linux.md.
 services:
   kdb:
-    image: eraftkdb/eraftkdb:0.10.0
+    image: eraftkdb/eraftkdb:0.11.0
     pull_policy: never
     ports:
       - "127.0.0.1:${KDB_HOST_PORT:-6379}:6379"

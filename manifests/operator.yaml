@@ -8,7 +8,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kdb-operator
     app.kubernetes.io/instance: "kdb-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
     app.kubernetes.io/part-of: eraftkdb
 automountServiceAccountToken: false
 ---
@@ -19,7 +19,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kdb-operator
     app.kubernetes.io/instance: "kdb-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
     app.kubernetes.io/part-of: eraftkdb
 rules:
   - apiGroups: [storage.k8s.io]
@@ -92,7 +92,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kdb-operator
     app.kubernetes.io/instance: "kdb-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
     app.kubernetes.io/part-of: eraftkdb
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
@@ -107,7 +107,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kdb-operator
     app.kubernetes.io/instance: "kdb-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
     app.kubernetes.io/part-of: eraftkdb
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
@@ -123,7 +123,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kdb-operator
     app.kubernetes.io/instance: "kdb-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
     app.kubernetes.io/part-of: eraftkdb
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -143,7 +143,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kdb-operator
     app.kubernetes.io/instance: "kdb-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
     app.kubernetes.io/part-of: eraftkdb
 rules:
   - apiGroups: [coordination.k8s.io]
@@ -158,7 +158,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kdb-operator
     app.kubernetes.io/instance: "kdb-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
     app.kubernetes.io/part-of: eraftkdb
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -177,7 +177,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kdb-operator
     app.kubernetes.io/instance: "kdb-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
     app.kubernetes.io/part-of: eraftkdb
 spec:
   replicas: 1
@@ -199,7 +199,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: operator
-          image: "eraftkdb/eraftkdb:0.10.0"
+          image: "eraftkdb/eraftkdb:0.11.0"
           imagePullPolicy: IfNotPresent
           command: [kdb-operator]
           args:

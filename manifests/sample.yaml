@@ -5,4 +5,4 @@ kind: KDBCluster
 metadata:
   name: my
 spec:
-  image: eraftkdb/eraftkdb:0.10.0
+  image: eraftkdb/eraftkdb:0.11.0

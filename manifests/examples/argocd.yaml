@@ -9,7 +9,7 @@ spec:
   source:
     repoURL: registry.example.com/charts
     chart: eraftkdb-operator
-    targetRevision: 0.10.0
+    targetRevision: 0.11.0
     helm:
       valuesObject:
         image: {repository: registry.example.com/eraftkdb}
@@ -26,7 +26,7 @@ spec:
   sources:
     - repoURL: registry.example.com/charts
       chart: eraftkdb
-      targetRevision: 0.10.0
+      targetRevision: 0.11.0
       helm:
         valueFiles: [$values/production.yaml]
     # This repository has your copy of production.yaml.

@@ -7,7 +7,7 @@ spec:
   interval: 1h
   url: oci://registry.example.com/charts/eraftkdb-operator
   ref:
-    tag: 0.10.0
+    tag: 0.11.0
   layerSelector: {mediaType: application/vnd.cncf.helm.chart.content.v1.tar+gzip, operation: copy}
 ---
 apiVersion: helm.toolkit.fluxcd.io/v2
@@ -30,7 +30,7 @@ spec:
   interval: 1h
   url: oci://registry.example.com/charts/eraftkdb
   ref:
-    tag: 0.10.0
+    tag: 0.11.0
   layerSelector: {mediaType: application/vnd.cncf.helm.chart.content.v1.tar+gzip, operation: copy}
 ---
 apiVersion: helm.toolkit.fluxcd.io/v2

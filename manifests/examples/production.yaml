@@ -1,6 +1,6 @@
 # Values of the chart eraftkdb for production in three zones. These values have never run on a cloud.
 # Replace the image, the storage class, the store and the sizes.
-image: registry.example.com/eraftkdb:0.10.0
+image: registry.example.com/eraftkdb:0.11.0
 
 # Use Nodes if you have fewer than three zones.
 placement: Zones

@@ -24,7 +24,7 @@ inline constexpr uint32_t kRememberLevel = 5;
 // The level that brings plans by weight, pins and the balancer.
 inline constexpr uint32_t kBalanceLevel = 6;
 // The level that brings the catalog's note of backups.
-inline constexpr uint32_t kBackupNoteLevel = shard::kBackupNoteLevel;
+inline constexpr uint32_t kBackupNoteLevel = 8;
 // The level that brings demotions and standbys.
 inline constexpr uint32_t kRoleLevel = shard::kRoleLevel;
 

@@ -18,7 +18,7 @@ namespace kdb::kv {
 // loans. Groups with the same one can share a round. Documents do not count, because a round
 // checks each record for them (PutsDocument).
 constexpr uint32_t RecordLevel(uint32_t apply_level) {
-  constexpr uint32_t kNewestWithSameRecords = 15;
+  constexpr uint32_t kNewestWithSameRecords = 16;
   return apply_level >= kHoldLevel && apply_level <= kNewestWithSameRecords ? kLoanLevel
                                                                             : apply_level;
 }
