@@ -27,3 +27,4 @@ jobs:
         env:
           # A push has no base, so it runs all stages.
           CI_BASE: ${{ github.event.pull_request.base.sha }}
+          CI_MINUTES: 280

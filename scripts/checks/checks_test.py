@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Tests of the scripts that check a change: tidy.py, sanitize_changed.py, skipped.py and .ci/affects. Each test has a small repository."""
+"""Tests of the scripts that check a change: tidy.py, sanitize_changed.py, skipped.py, .ci/affects and .ci/run. Each test has a small repository."""
 
 import contextlib
 import json
@@ -193,6 +193,41 @@ class AffectsTest(Repository):
         self.commit()
         for base in ("", "1" * 40):
             self.assertEqual(self.stages(base), "package fuzz kubernetes lint")
+
+
+class RunTest(Repository):
+    def run_ci(self, minutes, fails="nothing"):
+        """Returns the exit code of .ci/run and the first target of each call of make, apart from those in the background."""
+        shutil.copytree(ROOT / ".ci", ".ci")
+        self.write("build/calls", "")
+        self.write("bin/make", f'#!/bin/sh\n[ "$1" = DEPS=skip ] || echo "$1" >>build/calls\ncase "$*" in *{fails}*) exit 1 ;; esac\n')
+        for name in ("bin/cmake", ".ci/kubernetes"):
+            self.write(name, "#!/bin/sh\n")
+        for name in ("bin/make", "bin/cmake"):
+            os.chmod(name, 0o755)
+        self.commit()
+        environment = os.environ | {"PATH": f"{self.root}/bin:{os.environ['PATH']}", "HOME": str(self.root), "CI_BASE": "",
+                                    "CI_MINUTES": str(minutes)}
+        done = subprocess.run([".ci/run"], env=environment, capture_output=True, text=True, check=False)
+        self.output = done.stdout
+        return done.returncode, " ".join((self.root / "build/calls").read_text().split())
+
+    def test_all_stages_run_if_there_is_time(self):
+        self.assertEqual(self.run_ci(70), (0, "test-deps lint build package-test test-clients test-quarter fuzz sanitize-changed test"))
+        self.assertIn("left out for lack of time: nothing", self.output)
+
+    def test_stages_that_do_not_fit_are_named(self):
+        self.assertEqual(self.run_ci(22), (0, "test-deps lint build package-test test-clients fuzz sanitize-changed test"))
+        self.assertIn("left out for lack of time: kubernetes quarter", self.output)
+
+    def test_lint_the_build_and_the_tests_always_run(self):
+        self.assertEqual(self.run_ci(0), (0, "test-deps lint build test"))
+
+    def test_a_lint_failure_comes_first(self):
+        self.assertEqual(self.run_ci(70, fails="lint"), (1, "test-deps lint"))
+
+    def test_a_failed_build_with_sanitizers_ends_the_run(self):
+        self.assertEqual(self.run_ci(70, fails="fuzzers"), (1, "test-deps lint build package-test test-clients test-quarter"))
 
 
 if __name__ == "__main__":
