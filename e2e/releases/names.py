@@ -1,6 +1,8 @@
-"""Checks that every name of an earlier release still exists: python3 -m e2e.releases.names SOURCE_DIR PROGRAM_DIR
+"""Checks that every name in the previous release's manual still exists: python3 -m e2e.releases.names SOURCE_DIR PROGRAM_DIR
 
-With --add it adds the names of that tree and its programs to names.txt instead.
+A name may leave names.txt together with its upgrade step in CHANGELOG.md.
+
+With --add, that tree becomes the previous release: names.txt gets the names that its manual shows, and its JSON keys.
 """
 
 import argparse
@@ -91,6 +93,31 @@ def names(root: pathlib.Path, programs: pathlib.Path) -> Iterator[str]:
             yield from paths(f"{resource['names']['kind']} ", fields(version["schema"]["openAPIV3Schema"]))
 
 
+def is_shown(name: str, manual: str) -> bool:
+    """Whether the manual shows the name. In doubt it does: a field counts by the last part of its path, and a flag with any command."""
+    kind, last = name.split()[0], name.split()[-1]
+    if kind == "json":
+        return True  # the manual tells scripts to use JSON output, but does not list its keys
+    if name.startswith("variable of Redis's images"):
+        return True  # the manual abbreviates them
+    if kind == "rpc":
+        return last.startswith("KV.")  # the manual links to proto/kv.proto, and to no other service
+    if kind == "metric":
+        return bool(re.search(rf"(?m)^\| `{last}` \|(?!.*\*\*Unstable\*\*)", manual))
+    if kind in PROGRAMS and last.startswith("-"):
+        spellings = [last, f"`{last.lstrip('-')}`"]  # a server's flags are shown as settings
+    elif kind in (*PROGRAMS, "make"):
+        spellings = [name]
+    else:
+        spellings = [last.rpartition(".")[2]]
+    return any(re.search(rf"(?<![\w-]){re.escape(spelling)}(?![\w-])", manual) for spelling in spellings if spelling in manual)
+
+
+def promised(root: pathlib.Path, present: set[str]) -> set[str]:
+    manual = "\n".join(page.read_text() for page in (root / "README.md", *root.glob("docs/*.md")))
+    return {name for name in present if is_shown(name, manual)}
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("root", type=pathlib.Path)
@@ -99,9 +126,12 @@ def main() -> None:
     args = parser.parse_args()
     released, present = set(RELEASED.read_text().splitlines()), set(names(args.root, args.programs))
     if args.add:
-        RELEASED.write_text("".join(f"{name}\n" for name in sorted(released | present)))
+        kept = promised(args.root, present)
+        RELEASED.write_text("".join(f"{name}\n" for name in sorted(kept)))
+        if left := sorted(released - kept):
+            print("\n  ".join(["these names left the list, because the manual no longer promises them; check CHANGELOG.md:", *left]))
     elif missing := sorted(released - present):
-        sys.exit("\n  ".join(["users rely on these released names, which no longer exist:", *missing]))
+        sys.exit("\n  ".join(["these released names no longer exist; restore each, or take it out of names.txt with a step in CHANGELOG.md:", *missing]))
 
 
 if __name__ == "__main__":
