@@ -50,8 +50,8 @@ def parts_of_pages(sections: list[dict[str, Any]]) -> dict[str, str]:
 
 
 def unlisted(root: pathlib.Path, parts: dict[str, str]) -> list[str]:
-    """Returns the pages that the menu lacks. A page whose title begins with "Moved" only forwards released links."""
-    return sorted({f"docs/{page.name}" for page in root.glob("docs/*.md") if not page.read_text().startswith("# Moved")} - parts.keys())
+    """Returns the pages that the menu lacks."""
+    return sorted({f"docs/{page.name}" for page in root.glob("docs/*.md")} - parts.keys())
 
 
 def search_options(name: str, parts: dict[str, str]) -> dict[str, Any]:

@@ -23,10 +23,9 @@ class SiteTest(unittest.TestCase):
         readme = "| Why | [no](no.md) |\n\n## Manual\n\n| part | pages |\n| --- | --- |\n| Start | [demo](a.md), [TLS keys](b.md) |\n"
         self.assertEqual(docs_site.menu(readme), [{"Home": "README.md"}, {"Start": [{"Demo": "a.md"}, {"TLS keys": "b.md"}]}])
 
-    def test_a_forwarding_page_is_in_the_site_but_not_in_the_menu(self):
-        (self.root / "docs/old.md").write_text("# Moved: old")
-        self.assertIn("docs/old.md", docs_site.reachable(self.root))
-        self.assertEqual(docs_site.unlisted(self.root, {}), ["docs/a.md"])
+    def test_a_page_that_the_menu_lacks_is_found(self):
+        (self.root / "docs/b.md").write_text("# B")
+        self.assertEqual(docs_site.unlisted(self.root, {"docs/b.md": "Start"}), ["docs/a.md"])
 
     def test_the_search_has_only_listed_pages_and_prefers_guides(self):
         parts = docs_site.parts_of_pages([{"Home": "README.md"}, {"Start": [{"A": "a.md"}]}, {"Reference": [{"B": "b.md"}]}])

@@ -2,7 +2,7 @@
 """links.py ROOT [PAGE...]: checks that relative links in Markdown pages lead to a file, and to a heading if they name one.
 
 A PAGE is a file or folder below ROOT; by default all pages are checked, but for those in ROOT/build.
-The script also checks the pages that messages, alerts and units name: those in the sources, and those in links_released.txt.
+The script also checks the pages that messages, alerts and units name.
 """
 
 import pathlib
@@ -16,7 +16,6 @@ LINK = re.compile(r"\]\(\s*<?([^)\s>]+)[^)]*\)|^ *\[[^\]]+\]: *<?([^\s>]+)", re.
 HEADING = re.compile(r"^#{1,6} +(.+?) *#*$", re.MULTILINE)
 EXTERNAL = re.compile(r"[a-z][a-z0-9+.-]*:", re.IGNORECASE)
 NAMED_PAGE = re.compile(r"\bdocs/[a-z-]+\.md(?:#[\w-]+)?")
-RELEASED = pathlib.Path(__file__).with_name("links_released.txt")
 # Users see the text of these files, except for comments in C++.
 SOURCES = ("cmd/**/*", "pkg/**/*.cc", "pkg/**/*.h", "operator/**/*.cc", "operator/**/*.h", "charts/eraftkdb*/**/*", "manifests/**/*.yaml",
            "cmake/packaging/*", "scripts/**/*.sh", "compose*.yaml", "Dockerfile", "Makefile")
@@ -79,14 +78,14 @@ def named_pages(file: pathlib.Path) -> list[str]:
     return NAMED_PAGE.findall(text)
 
 
-def check_messages(root: pathlib.Path, released: pathlib.Path) -> list[str]:
-    files = [released, *(file for pattern in SOURCES for file in sorted(root.glob(pattern)) if file.is_file())]
+def check_messages(root: pathlib.Path) -> list[str]:
+    files = [file for pattern in SOURCES for file in sorted(root.glob(pattern)) if file.is_file()]
     return [f"{file}: {target}: {why}" for file in files for target in named_pages(file) if (why := fault(root / "README.md", target))]
 
 
 def main() -> int:
     count, errors = check(pathlib.Path(sys.argv[1]), sys.argv[2:])
-    errors += check_messages(pathlib.Path(sys.argv[1]), RELEASED)
+    errors += check_messages(pathlib.Path(sys.argv[1]))
     if not count:
         errors.append(f"{sys.argv[1]}: no page with a link")
     print("\n".join(errors) if errors else f"links: {count} lead somewhere")

@@ -47,14 +47,12 @@ class LinksTest(unittest.TestCase):
         self.assertEqual(self.errors("docs"), ["docs/a.md: gone.md: no such file"])
         self.assertEqual(len(self.errors()), 2)
 
-    def test_links_in_messages_and_in_releases(self) -> None:
+    def test_links_in_messages(self) -> None:
         self.write("docs/a.md", "# Lost nodes\n")
-        self.write("released.txt", "docs/a.md#lost-nodes\ndocs/old.md\n")
         self.write("pkg/a/a.cc", '// docs/comment.md\nf("see docs/"\n  "a.md#gone.", "s3://b (docs/a.md#lost-"\n  "nodes)");\n')
         self.write("cmake/packaging/a.service.in", "Documentation=file:@doc@/docs/unit.md\n")
-        self.assertEqual([error.removeprefix(f"{self.root}/") for error in links.check_messages(self.root, self.root / "released.txt")],
-                         ["released.txt: docs/old.md: no such file", "pkg/a/a.cc: docs/a.md#gone: no such heading",
-                          "cmake/packaging/a.service.in: docs/unit.md: no such file"])
+        self.assertEqual([error.removeprefix(f"{self.root}/") for error in links.check_messages(self.root)],
+                         ["pkg/a/a.cc: docs/a.md#gone: no such heading", "cmake/packaging/a.service.in: docs/unit.md: no such file"])
 
 
 if __name__ == "__main__":

@@ -1,1 +1,0 @@
-docs/metrics.py

@@ -1,1 +1,0 @@
-checks/private_names.py
