@@ -37,6 +37,18 @@ class MetricsTest(unittest.TestCase):
         self.assertEqual(unplaced, ["kdb_x"])
         self.assertEqual(metrics.with_tables(page, rows)[0], page)
 
+    def test_only_unstable_metrics_are_marked(self) -> None:
+        self.assertEqual(metrics.with_marks({"kdb_a": "| a | A |\n", "kdb_b": "| b | B |\n"}, frozenset({"kdb_a"})),
+                         {"kdb_a": "| a | A. **Unstable** |\n", "kdb_b": "| b | B |\n"})
+
+    def test_an_unstable_metric_exists_and_only_its_table_names_it(self) -> None:
+        root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (root / "docs").mkdir()
+        (root / "docs/metrics.md").write_text(f"<!-- metrics: kdb_ -->\n{HEAD}| `kdb_a` |\n| `kdb_b` |\n\nSee `kdb_a_total`.\n")
+        (root / "docs/alerts.md").write_text("rate(kdb_b_bucket[5m])")
+        self.assertEqual(metrics.check_unstable(root, {"kdb_a": "", "kdb_b": ""}, frozenset({"kdb_a", "kdb_b", "kdb_c"})),
+                         ["scripts/docs/metrics.py: UNSTABLE has kdb_c, which is no metric", "docs/alerts.md: names the unstable metric kdb_b"])
+
 
 if __name__ == "__main__":
     unittest.main()
