@@ -2,7 +2,7 @@
 include(GNUInstallDirs)
 set(docs ${CMAKE_INSTALL_DATAROOTDIR}/doc/eraftkdb)
 install(TARGETS kdb-kv kdb-meta kdb-proxy kdbctl kdb-backup RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
-install(FILES CONTRIBUTING.md LICENSE README.md SECURITY.md DESTINATION ${docs} COMPONENT manual)
+install(FILES CHANGELOG.md CONTRIBUTING.md LICENSE README.md SECURITY.md DESTINATION ${docs} COMPONENT manual)
 # README.md leads to these.
 file(GLOB_RECURSE pages RELATIVE ${CMAKE_SOURCE_DIR} CONFIGURE_DEPENDS docs/*.md docs/*.png docs/*.svg pkg/*.md e2e/*.md operator/*.md proto/kv.proto
      charts/eraftkdb-operator/dashboards/*.json charts/eraftkdb-operator/files/alerts.yaml manifests/examples/*.yaml)

@@ -165,7 +165,7 @@ class Verbs {
     app.add_flag(
            "--any-architecture", flags_.any_architecture,
            "Replay on another kind of processor than the servers had. INCRBYFLOAT, and floating "
-           "point in scripts below feature version 8, may give different last digits")
+           "point in the scripts of very old archives, may give different last digits")
         ->envname("KDB_ANY_ARCHITECTURE");
   }
 
