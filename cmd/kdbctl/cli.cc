@@ -1,9 +1,11 @@
 #include "cmd/kdbctl/cli.h"
 
+#include <algorithm>
 #include <filesystem>
 #include <iostream>
 #include <iterator>
 #include <nlohmann/json.hpp>
+#include <string_view>
 
 #include "cmd/kdbctl/validators.h"
 #include "cmd/process/process.h"
@@ -21,6 +23,12 @@ namespace {
 
 constexpr std::chrono::seconds kUnreachable{5};
 
+// The other commands only read, stop work, or repair a cluster so that it can be finalized.
+constexpr std::string_view kCommandsThatNeedFloor[] = {
+    "shard join",     "shard register", "shard move",  "shard unpin", "rebalance",
+    "balance on",     "user set",       "user delete", "user import", "database set",
+    "database unset", "demote",         "promote"};
+
 }  // namespace
 
 std::string OwnDirectory() {
@@ -28,7 +36,7 @@ std::string OwnDirectory() {
   return std::filesystem::read_symlink("/proc/self/exe", error).parent_path().string();
 }
 
-Cli::Cli(CLI::App& app) {
+Cli::Cli(CLI::App& app) : app_(app) {
   app.require_subcommand(1);
   app.add_option("--meta", meta_, "Meta servers, comma-separated; by default, those of kdbctl demo")
       ->delimiter(',')
@@ -95,6 +103,15 @@ absl::Status Cli::Run() {
   // That command makes the files, or replaces expired ones.
   if (!certs_command_->parsed()) KDB_RETURN_IF_ERROR(LoadTls());
   return action_();
+}
+
+bool Cli::NeedsFloor() const {
+  std::vector<std::string> words;
+  for (const CLI::App* command = &app_; !command->get_subcommands().empty();) {
+    command = command->get_subcommands().front();
+    words.push_back(command->get_name());
+  }
+  return std::ranges::count(kCommandsThatNeedFloor, CLI::detail::join(words, " ")) > 0;
 }
 
 CLI::App* Cli::Command(CLI::App& parent, const std::string& name, const std::string& help,
@@ -504,7 +521,8 @@ ctl::ClusterOptions Cli::ClusterOptions() const {
           .timeout = timeout,
           .connect = timeout_->count() > 0 ? timeout : kUnreachable,
           .output = output_ == "json" ? ctl::Output::kJson : ctl::Output::kText,
-          .tls = cluster_policy_};
+          .tls = cluster_policy_,
+          .needs_floor = NeedsFloor()};
 }
 
 ctl::MoveCommands Cli::Moves() {

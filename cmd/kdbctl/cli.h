@@ -35,6 +35,8 @@ class Cli {
  public:
   explicit Cli(CLI::App& app);
   absl::Status Run();
+  // Whether the parsed command is refused in a cluster below the floor.
+  bool NeedsFloor() const;
 
  private:
   using Action = std::function<absl::Status()>;
@@ -87,6 +89,7 @@ class Cli {
   absl::Status LoadTls();
   static absl::StatusOr<tls::Policy> LoadClusterTls(const std::string& dir);
 
+  const CLI::App& app_;
   Action action_;
   std::vector<std::string> meta_ = {"127.0.0.1:12326", "127.0.0.1:12327", "127.0.0.1:12328"};
   std::string proxy_ = "127.0.0.1:12316";

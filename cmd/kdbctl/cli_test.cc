@@ -68,6 +68,32 @@ TEST(CliTest, FlagsOfRolesThatContradictEachOtherAreRefused) {
   }
 }
 
+bool NeedsFloor(const std::string& line) {
+  CLI::App app("", "kdbctl");
+  Cli cli(app);
+  app.parse(line);
+  return cli.NeedsFloor();
+}
+
+TEST(CliTest, ChangesNeedTheFloor) {
+  for (const char* line :
+       {"shard join 2 a:1", "shard register 2 a:1", "shard move 2 7", "shard unpin 7", "rebalance",
+        "--json balance on", "user set app on", "user delete app", "user import -",
+        "database set 2 --max-size 1G", "database unset 2", "demote", "promote"}) {
+    EXPECT_TRUE(NeedsFloor(line)) << line;
+  }
+}
+
+TEST(CliTest, ReadsAndRepairsWorkBelowTheFloor) {
+  for (const char* line :
+       {"status", "top", "compare", "upgrade status", "upgrade finalize", "user list", "balance",
+        "balance off", "moves", "moves cancel", "member replace 1 2 a:1", "member remove 1 2",
+        "shard leave 2", "transfer-leader 1 2", "cordon 1 2", "compact 1",
+        "recover --meta a:1 --kv b:1", "rescue 2", "bootstrap a:1"}) {
+    EXPECT_FALSE(NeedsFloor(line)) << line;
+  }
+}
+
 TEST(CliTest, ATypoGetsTheNearestName) {
   EXPECT_THAT(Parse("member repalce 1 2 a:1"), HasSubstr("did you mean replace?"));
   EXPECT_THAT(Parse("--meta a:1 stauts"), HasSubstr("did you mean status?"));

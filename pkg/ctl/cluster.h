@@ -21,9 +21,14 @@ struct ClusterOptions {
   std::chrono::milliseconds connect{10'000};  // to any server; beyond, the address may be wrong
   Output output = Output::kText;
   tls::Policy tls = {};
+  bool needs_floor = false;  // see rpc::MetaClientOptions
 
   rpc::MetaClientOptions ForMeta() const {
-    return {.seeds = meta, .cluster_id = cluster_id, .connect = connect, .tls = tls};
+    return {.seeds = meta,
+            .cluster_id = cluster_id,
+            .connect = connect,
+            .tls = tls,
+            .needs_floor = needs_floor};
   }
 };
 

@@ -117,11 +117,10 @@ TEST(ClusterTest, StatusMentionsAnUpgradeOnlyWhileItIsOpen) {
     member->set_address(server.address());
     return StatusOf(catalog, {}).text;
   };
-  EXPECT_THAT(text_of(0, 6), ::testing::Not(::testing::HasSubstr("upgrade")));
-  EXPECT_THAT(text_of(7, 7), ::testing::Not(::testing::HasSubstr("upgrade")));
-  EXPECT_THAT(text_of(8, 6), ::testing::HasSubstr("upgrade: unknown, because meta's leader"));
-  EXPECT_THAT(text_of(8, 7), ::testing::HasSubstr("upgrade: unknown, because meta's leader"));
   EXPECT_THAT(text_of(8, 8), ::testing::Not(::testing::HasSubstr("upgrade")));
+  EXPECT_THAT(text_of(9, 7), ::testing::HasSubstr("upgrade: unknown, because meta's leader"));
+  EXPECT_THAT(text_of(9, 8), ::testing::HasSubstr("upgrade: unknown, because meta's leader"));
+  EXPECT_THAT(text_of(9, 9), ::testing::Not(::testing::HasSubstr("upgrade")));
 }
 
 TEST(ClusterTest, StatusNamesASickMemberAndTheReason) {

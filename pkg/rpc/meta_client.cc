@@ -10,7 +10,6 @@
 #include "pkg/base/status.h"
 #include "pkg/rpc/audit.h"
 #include "pkg/rpc/channel.h"
-#include "pkg/shard/feature_versions.h"
 #include "proto/rescue.grpc.pb.h"
 
 namespace kdb::rpc {
@@ -170,9 +169,9 @@ absl::StatusOr<metapb::ListCrossSlotReply> MetaClient::ListCrossSlot(Timeout tim
   return Run(&Stub::ListCrossSlot, metapb::ListCrossSlotRequest(), timeout);
 }
 
-absl::Status MetaClient::FinalizeUpgrade(Timeout timeout) {
+absl::Status MetaClient::FinalizeUpgrade(Timeout timeout, const shard::FeatureVersions& release) {
   metapb::FinalizeUpgradeRequest request;
-  request.set_target_level(shard::kFinalized.meta);
+  request.set_target_level(release.meta);
   return Run(&Stub::FinalizeUpgrade, request, timeout).status();
 }
 
@@ -286,13 +285,38 @@ template <typename Request, typename Reply, typename AnyStub>
 absl::StatusOr<Reply> MetaClient::Run(grpc::Status (AnyStub::*method)(grpc::ClientContext*,
                                                                       const Request&, Reply*),
                                       Request request, Timeout timeout) {
+  const Clock::time_point deadline = Clock::now() + timeout;
+  if (options_.needs_floor && !at_floor_) {
+    KDB_RETURN_IF_ERROR(CheckFloor(timeout, deadline));
+    at_floor_ = true;
+  }
+  return TryUntil(method, std::move(request), timeout, deadline);
+}
+
+// A feature version never falls, so any server can prove the floor. Only the leader can disprove
+// it, because the others may not have applied the raise yet.
+absl::Status MetaClient::CheckFloor(Timeout timeout, Clock::time_point deadline) {
+  KDB_ASSIGN_OR_RETURN(const metapb::QueryReply any,
+                       TryUntil(&Stub::Query, metapb::QueryRequest(), timeout, deadline));
+  absl::Status floor = shard::CheckFloor(0, any.catalog().apply_level());
+  if (floor.ok()) return floor;
+  const absl::StatusOr<metapb::ListMovesReply> leader =
+      TryUntil(&Stub::ListMoves, metapb::ListMovesRequest(), timeout, deadline);
+  if (leader.ok()) return shard::CheckFloor(0, leader->catalog().apply_level());
+  return absl::IsUnimplemented(leader.status()) ? floor : leader.status();
+}
+
+template <typename Request, typename Reply, typename AnyStub>
+absl::StatusOr<Reply> MetaClient::TryUntil(grpc::Status (AnyStub::*method)(grpc::ClientContext*,
+                                                                           const Request&, Reply*),
+                                           Request request, Timeout timeout,
+                                           Clock::time_point deadline) {
   std::string cluster_id;
   // Bootstrap's has none: it makes the cluster.
   if constexpr (requires { request.cluster_id(); }) {
     if (request.cluster_id().empty()) request.set_cluster_id(ClusterId());
     cluster_id = request.cluster_id();
   }
-  const Clock::time_point deadline = Clock::now() + timeout;
   Clock::time_point connected = Clock::now();  // the last time that a server was
   int hints = 0;
   size_t strangers = 0;  // in a row

@@ -5,6 +5,7 @@
 // its refusal counts when all say so.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <string>
@@ -16,6 +17,7 @@
 #include "pkg/base/random.h"
 #include "pkg/rpc/call_group.h"
 #include "pkg/rpc/connections.h"
+#include "pkg/shard/feature_versions.h"
 #include "proto/meta.grpc.pb.h"
 #include "proto/rescue.pb.h"
 
@@ -37,6 +39,9 @@ struct MetaClientOptions {
   std::chrono::milliseconds max_backoff{1000};
   tls::Policy tls = {};
   bool from_proxy = false;  // see audit.h
+  // Calls fail with the error of shard::CheckFloor, and are not sent, while the cluster is below
+  // the floor. Once it has been seen at the floor, the client does not ask again.
+  bool needs_floor = false;
 };
 
 // Thread-safe; calls block. Errors beside the service's own: DEADLINE_EXCEEDED: `timeout` passed;
@@ -68,7 +73,9 @@ class MetaClient {
   absl::StatusOr<metapb::ListWeightsReply> ListWeights(bool slot_stats, Timeout timeout);
   absl::StatusOr<metapb::ListCrossSlotReply> ListCrossSlot(Timeout timeout);
   absl::Status ForgetCommands(const std::vector<std::string>& commands, Timeout timeout);
-  absl::Status FinalizeUpgrade(Timeout timeout);
+  // Meta rises no further than to `release`.
+  absl::Status FinalizeUpgrade(Timeout timeout,
+                               const shard::FeatureVersions& release = shard::kFinalized);
   // gid 0: the meta group. `target`: a member's Raft id.
   absl::Status TransferLeader(uint64_t gid, uint64_t target, Timeout timeout);
   // Errors as proto/meta.proto says.
@@ -113,6 +120,12 @@ class MetaClient {
   absl::StatusOr<Reply> Run(grpc::Status (AnyStub::*method)(grpc::ClientContext*, const Request&,
                                                             Reply*),
                             Request request, Timeout timeout);
+  absl::Status CheckFloor(Timeout timeout, Clock::time_point deadline);
+  // Run without that check. `timeout` is only for the error's text.
+  template <typename Request, typename Reply, typename AnyStub>
+  absl::StatusOr<Reply> TryUntil(grpc::Status (AnyStub::*method)(grpc::ClientContext*,
+                                                                 const Request&, Reply*),
+                                 Request request, Timeout timeout, Clock::time_point deadline);
   // Makes one try at one server. `hint` gets the leader's address as that server knows it.
   template <typename Request, typename Reply, typename AnyStub>
   absl::Status Try(const Server& server,
@@ -135,6 +148,7 @@ class MetaClient {
   const MetaClientOptions options_;
   CallGroup calls_;
   Connections<metapb::Meta> connections_;
+  std::atomic<bool> at_floor_ = false;
 
   Mutex mu_;
   CondVar cancel_cv_;

@@ -34,6 +34,13 @@ class FakeMeta final : public metapb::Meta::Service {
   grpc::Status Query(grpc::ServerContext*, const metapb::QueryRequest* request,
                      metapb::QueryReply* reply) override {
     if (has_group) reply->mutable_catalog()->add_groups()->set_gid(7);
+    ++queries;
+    reply->mutable_catalog()->set_apply_level(queried_version);
+    return Admit(request->cluster_id());
+  }
+  grpc::Status ListMoves(grpc::ServerContext*, const metapb::ListMovesRequest* request,
+                         metapb::ListMovesReply* reply) override {
+    reply->mutable_catalog()->set_apply_level(leaders_version);
     return Admit(request->cluster_id());
   }
   grpc::Status Leave(grpc::ServerContext*, const metapb::LeaveRequest* request,
@@ -57,6 +64,9 @@ class FakeMeta final : public metapb::Meta::Service {
   std::atomic<bool> has_group = true;
   std::atomic<int> lost_answers = 0;  // to calls of Leave
   std::atomic<int> moves = 0;
+  std::atomic<int> queries = 0;
+  std::atomic<uint32_t> queried_version = shard::kFinalized.meta;  // a follower's may be stale
+  std::atomic<uint32_t> leaders_version = shard::kFinalized.meta;
 
  private:
   grpc::Status Admit(const std::string& cluster_id) const {
@@ -88,6 +98,27 @@ class LatePort {
   net::RawSocket socket_;
   std::string address_;
 };
+
+TEST(MetaClientTest, SendsNoCallBelowTheFloorAndChecksAgainLater) {
+  FakeMeta meta("c1");
+  meta.queried_version = meta.leaders_version = shard::kFloor.meta - 1;
+  MetaClient client({.seeds = {meta.address()}, .needs_floor = true}, Random(1));
+  EXPECT_EQ(client.Move(7, {0}, kPatience), shard::CheckFloor(0, shard::kFloor.meta - 1));
+  EXPECT_EQ(meta.moves, 0);
+  EXPECT_TRUE(MetaClient({.seeds = {meta.address()}}, Random(1)).Report({}, kPatience).ok());
+
+  meta.queried_version = meta.leaders_version = shard::kFloor.meta;
+  EXPECT_TRUE(client.Report({}, kPatience).ok());
+  EXPECT_TRUE(client.Report({}, kPatience).ok());
+  EXPECT_EQ(meta.queries, 2) << "it does not ask again at the floor";
+}
+
+TEST(MetaClientTest, AStaleCatalogBelowTheFloorRefusesNothing) {
+  FakeMeta meta("c1");
+  meta.queried_version = 0;
+  MetaClient client({.seeds = {meta.address()}, .needs_floor = true}, Random(1));
+  EXPECT_EQ(client.Report({}, kPatience).status(), absl::OkStatus());
+}
 
 TEST(MetaClientTest, SaysSoonThatNobodyListens) {
   LatePort port;

@@ -18,7 +18,12 @@ constexpr std::chrono::milliseconds kUpgradePoll{250};
 constexpr char kFinalizationUnknown[] = "the upgrade may be finalized; see kdbctl upgrade status";
 
 absl::Status RefuseFinalization(const UpgradeView& view) {
-  const char* advice = view.old_leader ? "Upgrade all servers first" : "Try again";
+  std::string advice = "Try again";
+  if (view.old_leader) {
+    advice = view.is_to_floor()
+                 ? fmt::format("Upgrade all servers to {} first", view.target.release)
+                 : "Upgrade all servers first";
+  }
   if (view.status.state() == metapb::UpgradeStatus::OLD_PROXY) {
     advice = "Upgrade or stop that proxy first";
   }
@@ -32,7 +37,8 @@ absl::Status CheckMayFinalize(const UpgradeView& view, bool confirmed) {
   return absl::FailedPreconditionError(
       fmt::format("finalizing rules out a rollback to {} for good; nothing was changed. If you "
                   "want that, repeat the command with --yes",
-                  view.rollback_release));
+                  view.is_to_floor() ? fmt::format("a release before {}", shard::kFloor.release)
+                                     : std::string(shard::kFloor.release)));
 }
 
 // Meta would answer UNAVAILABLE in these states, which its client cannot tell from a lost reply.
@@ -58,9 +64,15 @@ absl::Status UpgradeCommands::Status() {
 
 absl::Status UpgradeCommands::Finalize(bool confirmed) {
   KDB_RETURN_IF_ERROR(ReadCatalog().status());
-  KDB_RETURN_IF_ERROR(FinalizeMeta(confirmed));
-  return WithContext("the upgrade is finalized, but the wait for the shard groups failed",
-                     AwaitGroups());
+  // The target stays as the user has confirmed it, even if the cluster reaches the floor meanwhile.
+  KDB_ASSIGN_OR_RETURN(const UpgradeView view, AskLeader(std::nullopt));
+  absl::Status status = FinalizeMeta(view, confirmed);
+  if (status.ok()) {
+    status = WithContext("the upgrade is finalized, but the wait for the shard groups failed",
+                         AwaitGroups(view.target));
+  }
+  if (!view.is_to_floor()) return status;
+  return WithContext(fmt::format("the earlier upgrade to {}", view.target.release), status);
 }
 
 absl::StatusOr<catalog::Catalog> UpgradeCommands::ReadCatalog() {
@@ -69,16 +81,16 @@ absl::StatusOr<catalog::Catalog> UpgradeCommands::ReadCatalog() {
   return reply.catalog();
 }
 
-absl::StatusOr<UpgradeView> UpgradeCommands::AskLeader() {
+absl::StatusOr<UpgradeView> UpgradeCommands::AskLeader(
+    const std::optional<shard::FeatureVersions>& target) {
   const absl::StatusOr<metapb::ListMovesReply> listing = meta_.ListMoves(options_.timeout);
   if (!listing.ok() && !absl::IsUnimplemented(listing.status())) return listing.status();
-  return UpgradeViewOf({}, listing);
+  return target ? UpgradeViewOf({}, listing, *target) : UpgradeViewOf({}, listing);
 }
 
-absl::Status UpgradeCommands::FinalizeMeta(bool confirmed) {
+absl::Status UpgradeCommands::FinalizeMeta(UpgradeView view, bool confirmed) {
   const SteadyTime limit = terminal_.Now() + kPatience;
   bool announced = false;
-  KDB_ASSIGN_OR_RETURN(UpgradeView view, AskLeader());
   while (!view.finalized()) {
     KDB_RETURN_IF_ERROR(CheckMayFinalize(view, confirmed));
     if (!terminal_.Pause(kUpgradePoll)) {
@@ -86,7 +98,7 @@ absl::Status UpgradeCommands::FinalizeMeta(bool confirmed) {
     }
     if (!AwaitsProxyReports(view)) {
       // The view may be seconds old, so meta judges old and silent servers again.
-      absl::Status status = meta_.FinalizeUpgrade(options_.timeout);
+      absl::Status status = meta_.FinalizeUpgrade(options_.timeout, view.target);
       if (absl::IsFailedPrecondition(status)) return status;
       // A leader of the previous release also answers OK, so only the next view proves success.
       if ((!status.ok() && !absl::IsDeadlineExceeded(status)) || terminal_.Now() >= limit) {
@@ -98,18 +110,18 @@ absl::Status UpgradeCommands::FinalizeMeta(bool confirmed) {
       terminal_.PrintError(fmt::format("waiting up to {}: {}\n", TimeText(kPatience),
                                        Printable(view.status.text())));
     }
-    absl::StatusOr<UpgradeView> next = AskLeader();
+    absl::StatusOr<UpgradeView> next = AskLeader(view.target);
     if (!next.ok()) return WithContext(kFinalizationUnknown, next.status());
     view = *std::move(next);
   }
   return absl::OkStatus();
 }
 
-absl::Status UpgradeCommands::AwaitGroups() {
+absl::Status UpgradeCommands::AwaitGroups(const shard::FeatureVersions& target) {
   const SteadyTime limit =
       terminal_.Now() + std::max<std::chrono::milliseconds>(kPatience, options_.timeout);
   do {
-    KDB_ASSIGN_OR_RETURN(const UpgradeView view, AskLeader());
+    KDB_ASSIGN_OR_RETURN(const UpgradeView view, AskLeader(target));
     if (view.finalized() && view.late_groups.empty()) {
       Print(view);
       return absl::OkStatus();

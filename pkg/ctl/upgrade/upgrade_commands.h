@@ -2,6 +2,7 @@
 #pragma once
 
 #include <chrono>
+#include <optional>
 
 #include "absl/status/statusor.h"
 #include "pkg/ctl/cluster.h"
@@ -19,7 +20,8 @@ class UpgradeCommands {
   UpgradeCommands(const ClusterOptions& options, Terminal& terminal);
 
   absl::Status Status();
-  // Returns when all shard groups have the new feature version. A call can be repeated. Errors:
+  // Returns when all shard groups have the new feature version. A call can be repeated. Below the
+  // floor it asks only for the floor, so the previous release can still run afterwards. Errors:
   //   FAILED_PRECONDITION  not confirmed, or a server or proxy is old or down; nothing was changed
   //   DEADLINE_EXCEEDED    meta did not answer, or the upgrade is finalized and a group is late
   //   CANCELLED            Ctrl-C
@@ -28,9 +30,10 @@ class UpgradeCommands {
  private:
   // Also learns all meta servers, so that a wait outlives the one that the user named.
   absl::StatusOr<catalog::Catalog> ReadCatalog();
-  absl::StatusOr<UpgradeView> AskLeader();
-  absl::Status FinalizeMeta(bool confirmed);
-  absl::Status AwaitGroups();
+  // Without `target`, the cluster's state chooses it.
+  absl::StatusOr<UpgradeView> AskLeader(const std::optional<shard::FeatureVersions>& target);
+  absl::Status FinalizeMeta(UpgradeView view, bool confirmed);
+  absl::Status AwaitGroups(const shard::FeatureVersions& target);
   void Print(const UpgradeView& view);
 
   const ClusterOptions options_;
