@@ -20,12 +20,6 @@ constexpr std::chrono::seconds kControlTimeout{2};
 constexpr std::chrono::seconds kReadTimeout{20};
 constexpr std::chrono::seconds kCheckpointTimeout{120};  // the member flushes first
 
-absl::Status FromSource(const std::string& address, const grpc::Status& status) {
-  if (status.error_code() != grpc::StatusCode::UNIMPLEMENTED)
-    return rpc::FromServer(address, status);
-  return absl::UnimplementedError(address + " runs a release without backups: upgrade it first");
-}
-
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<RpcServers>> RpcServers::Connect(
@@ -130,7 +124,7 @@ Servers::Replies<Reply> RpcServers::CallAll(Channels& channels, Method<Request, 
   const bool stopping = !Pause({}).ok();
   Replies<Reply> replies;
   for (Running& one : all) {
-    const absl::Status status = FromSource(one.server->address, one.status);
+    const absl::Status status = rpc::FromServer(one.server->address, one.status);
     if (status.ok()) {
       replies.emplace_back(std::move(one.reply));
     } else {

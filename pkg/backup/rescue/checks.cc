@@ -33,7 +33,6 @@ class RescueCheck {
     std::vector<uint64_t> all_lost = options_.lost;
     for (const catalog::LostGroup& lost : now().rescue().groups()) all_lost.push_back(lost.gid());
     KDB_RETURN_IF_ERROR(survey_.ReadStore(now(), all_lost));
-    KDB_RETURN_IF_ERROR(CheckReleases());
     KDB_RETURN_IF_ERROR(CheckMovedMembers(all_lost));
     after_ = now();
     for (const uint64_t gid : std::set(options_.lost.begin(), options_.lost.end())) Abandon(gid);
@@ -90,20 +89,6 @@ class RescueCheck {
     if (shard::HasJoined(*group) || shard::IsAbandoned(now(), gid)) return absl::OkStatus();
     return absl::FailedPreconditionError(
         fmt::format("group {0} never joined, so it has no data: use kdbctl shard leave {0}", gid));
-  }
-
-  // An older proxy would go on to use the lost group, and an older leader would purge copies.
-  absl::Status CheckReleases() {
-    for (const rescuepb::ProxyState& proxy : meta_.proxies()) {
-      if (proxy.has_catalog_version()) continue;
-      return absl::FailedPreconditionError(
-          "a proxy runs a release before 0.7.0: upgrade or stop it, and wait 30 s");
-    }
-    std::vector<std::string> addresses;
-    for (const catalog::Group& group : now().groups()) {
-      for (const catalog::Member& member : group.members()) addresses.push_back(member.address());
-    }
-    return survey_.Inspect(addresses).status();
   }
 
   // A typing error must not make the rescue pass over the best copy.

@@ -70,7 +70,7 @@ absl::StatusOr<MemberFiles::Downloaded> MemberFiles::Download(const std::string&
   absl::StatusOr<backuppb::OpenCheckpointReply> opened = Open();
   // A member that has applied nothing has no checkpoint, and its log begins at entry 1.
   if (running && absl::IsInvalidArgument(opened.status())) return Downloaded{{}, /*whole=*/true};
-  // On a full disk, only a fenced member can make a checkpoint. Release 0.7.0 gives no directory.
+  // On a full disk, only a fenced member can make a checkpoint.
   if (running ? absl::IsResourceExhausted(opened.status()) : absl::IsUnavailable(opened.status())) {
     return Downloaded{opened.status()};
   }

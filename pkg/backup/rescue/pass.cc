@@ -37,7 +37,7 @@ std::string LaggingProxies(const rescuepb::SurveyReply& meta, uint64_t version) 
   std::vector<std::string> hosts;
   for (const rescuepb::ProxyState& proxy : meta.proxies()) {
     if (proxy.catalog_version() >= version) continue;
-    hosts.push_back(proxy.host().empty() ? "an older release" : absl::CHexEscape(proxy.host()));
+    hosts.push_back(proxy.host().empty() ? "an unnamed host" : absl::CHexEscape(proxy.host()));
   }
   if (hosts.empty()) return "";
   return fmt::format("proxies to learn of the recovery, or to stop: {}", fmt::join(hosts, ", "));

@@ -274,13 +274,11 @@ TEST_F(RescueTest, RefusalsNameTheirCauseAndChangeNothing) {
   edit_ = [](const std::string& address, rescuepb::ServerState& state) {
     state.set_bytes(uint64_t{1} << 60);
     state.set_room_bytes(UINT64_MAX);
-    return address == "1.1" ? absl::UnimplementedError("") : absl::OkStatus();
+    return address == "3.1" ? absl::UnimplementedError("") : absl::OkStatus();
   };
-  EXPECT_THAT(RefusalOf(two_to_three_), HasSubstr("1.1 is not a kv server of release 0.7.0"));
-  cluster_.down.insert("1.1");
+  EXPECT_THAT(RefusalOf(two_to_three_), HasSubstr("3.1 is not a kv server"));
+  cluster_.down.insert("3.1");
   EXPECT_THAT(RefusalOf(two_to_three_), HasSubstr("choose another --scratch"));
-  proxy_.clear_catalog_version();
-  EXPECT_THAT(RefusalOf(two_to_three_), HasSubstr("a proxy runs a release before"));
 
   Repository other(store_, "00000000-0000-4000-8000-000000000002");
   EXPECT_THAT(

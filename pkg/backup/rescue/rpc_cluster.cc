@@ -4,7 +4,6 @@
 
 #include "pkg/base/random.h"
 #include "pkg/base/status.h"
-#include "pkg/rpc/lacks_call.h"
 
 namespace kdb::backup {
 namespace {
@@ -32,11 +31,6 @@ absl::Status RpcRescueCluster::Follow(const catalog::Catalog& catalog) {
 
 absl::StatusOr<rescuepb::SurveyReply> RpcRescueCluster::Survey() {
   absl::StatusOr<rescuepb::SurveyReply> reply = meta_.SurveyRescue(kRescueMetaTimeout);
-  if (rpc::LacksCall(reply.status())) {
-    return absl::FailedPreconditionError(
-        "the meta servers run a release before 0.7.0, which has no quorum-loss recovery: upgrade "
-        "them first");
-  }
   if (reply.ok()) KDB_RETURN_IF_ERROR(Follow(reply->catalog()));
   return reply;
 }
@@ -53,11 +47,7 @@ absl::Status RpcRescueCluster::Join(uint64_t gid, const std::vector<std::string>
 
 Servers::Replies<rescuepb::ServerState> RpcRescueCluster::Inspect(
     const std::vector<std::string>& addresses) {
-  auto replies = copies_.Inspect(addresses, kInspectTimeout);
-  for (auto& reply : replies) {
-    if (rpc::LacksCall(reply.status())) reply = absl::UnimplementedError("an older release");
-  }
-  return replies;
+  return copies_.Inspect(addresses, kInspectTimeout);
 }
 
 Servers::Replies<rescuepb::ServerState> RpcRescueCluster::Fence(

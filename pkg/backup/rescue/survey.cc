@@ -152,8 +152,7 @@ absl::StatusOr<std::vector<rescue::Answer>> RescueSurvey::Inspect(
   auto replies = parts_.cluster.Inspect(addresses);
   for (size_t i = 0; i < addresses.size(); ++i) {
     if (absl::IsUnimplemented(replies[i].status())) {
-      return absl::FailedPreconditionError(fmt::format(
-          "{} is not a kv server of release 0.7.0 or later: upgrade it first", addresses[i]));
+      return absl::FailedPreconditionError(fmt::format("{} is not a kv server", addresses[i]));
     }
     if (IsFinal(replies[i].status())) return replies[i].status();
     if (replies[i].ok()) answers.push_back({addresses[i], *std::move(replies[i])});

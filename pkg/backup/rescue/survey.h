@@ -43,7 +43,7 @@ class RescueSurvey {
   // Its kind is NONE if Stored is null.
   catalog::Copy StoredCopy(uint64_t gid) const;
 
-  // Leaves out the servers that do not answer. FAILED_PRECONDITION: one runs an older release.
+  // Leaves out the servers that do not answer. FAILED_PRECONDITION: one is not a kv server.
   absl::StatusOr<std::vector<rescue::Answer>> Inspect(const std::vector<std::string>& addresses);
   // Describes the directories that the options name.
   absl::StatusOr<std::vector<rescue::Answer>> Stopped();

@@ -21,7 +21,7 @@ absl::Status FillFrom(const storage::Engine& state, uint64_t gid,
   uint64_t last_owner = 0;
   for (const auto& [owner, portion] : CutIntoPortions(slots, plan.owners)) {
     const bool is_first = std::exchange(last_owner, owner) != owner;
-    if (is_first) KDB_RETURN_IF_ERROR(sender.ChooseClock(owner));
+    if (is_first) KDB_RETURN_IF_ERROR(sender.ChooseClock());
     const absl::Status sent = sender.Transfer(owner, portion, /*with_shared=*/is_first);
     if (!sent.ok()) return WithContext(fmt::format("cannot fill group {}", owner), sent);
   }

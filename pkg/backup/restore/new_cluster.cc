@@ -19,7 +19,7 @@ constexpr std::chrono::seconds kAskTimeout{3};
 constexpr std::chrono::seconds kRaisePatience{10};
 constexpr int kLeaderTries = 10;
 
-// Returns the oldest release that reads the point's records, but at least 0.8.0.
+// Returns the oldest release that reads the point's records, but at least the floor.
 shard::FeatureVersions NeededRelease(const Point& point) {
   uint32_t level = 0;
   for (const GroupPoint& group : point.groups) level = std::max(level, group.mark.apply_level());
@@ -44,6 +44,7 @@ absl::Status NewCluster::CheckReleases(const Point& point) {
   for (size_t i = 0; i < all.size(); ++i) {
     KDB_RETURN_IF_ERROR(replies[i].status());
     const uint64_t gid = i < options_.meta.size() ? 0 : 1;
+    KDB_RETURN_IF_ERROR(shard::CheckRelease(all[i], gid, replies[i]->known_apply_level()));
     const shard::FeatureVersions runs = shard::ReleaseAt(gid, replies[i]->known_apply_level());
     if (runs.meta < needed.meta) {
       return absl::FailedPreconditionError(fmt::format(
@@ -162,16 +163,19 @@ absl::Status NewCluster::Join(const Groups& groups) {
   return absl::OkStatus();
 }
 
-// A new group takes no import until its leader has heard from all members. The records of a
-// finalized cluster also need finalized groups, which learn that from their catalog.
+// Meta is behind only if one of its servers restarted in the cluster's first moment.
+absl::Status NewCluster::RaiseMeta(const Point& point) {
+  const shard::FeatureVersions needed = NeededRelease(point);
+  KDB_ASSIGN_OR_RETURN(const auto table, Table());
+  if (shard::Supports(0, table->catalog().apply_level(), needed)) return absl::OkStatus();
+  return meta_.FinalizeUpgrade(kChangeTimeout, needed);
+}
+
+// The records of a finalized cluster need finalized groups, which learn that from their catalog.
 absl::Status NewCluster::AwaitFeatureVersion(const Point& point, const Groups& groups,
                                              ImportTarget& target) {
-  const shard::FeatureVersions needed = NeededRelease(point);
-  KDB_ASSIGN_OR_RETURN(const metapb::QueryReply now, meta_.Query(kChangeTimeout));
-  // Meta is behind only if one of its servers restarted in the cluster's first moment.
-  if (needed.meta > shard::kRelease08.meta && now.catalog().apply_level() < needed.meta)
-    KDB_RETURN_IF_ERROR(meta_.FinalizeUpgrade(kChangeTimeout));
-  const wire::Import question{.move = kRestoreMove, .level = needed.groups};
+  KDB_RETURN_IF_ERROR(RaiseMeta(point));
+  const wire::Import question{.move = kRestoreMove, .level = NeededRelease(point).groups};
   const Clock::Duration deadline = clock_.Monotonic() + kRaisePatience;
   for (const auto& [gid, _] : groups) {
     // The fill reports a group that stays behind, and any other error.

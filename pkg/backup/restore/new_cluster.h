@@ -35,8 +35,8 @@ class NewCluster {
 
   // Waits until all servers answer, so that no server of a cluster in use is overlooked.
   absl::Status AwaitServers();
-  // Refuses servers that cannot read the point's records. Call it before the bootstrap, so that the
-  // servers stay empty for another backup or release.
+  // Refuses servers that are below the floor, or cannot read the point's records. Call it before
+  // the bootstrap, so that the servers stay empty for another backup or release.
   absl::Status CheckReleases(const Point& point);
   // Servers that are bootstrapped keep their id. FAILED_PRECONDITION: they have another hash seed.
   absl::Status Bootstrap(const std::string& new_id, const Point& point);
@@ -45,6 +45,8 @@ class NewCluster {
   // Returns the groups that get slots, and adds the others to `further`.
   absl::StatusOr<Groups> ChooseGroups(Groups& further);
   absl::Status Join(const Groups& groups);
+  // Raises meta to the floor, or further if the point's records need that.
+  absl::Status RaiseMeta(const Point& point);
   absl::Status AwaitFeatureVersion(const Point& point, const Groups& groups, ImportTarget& target);
 
   // The users become ordinary ones: whatever declared one belongs to the old cluster.

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "pkg/base/apply_levels.h"
@@ -56,15 +57,7 @@ absl::Status SlotSender::Load(std::span<const shard::Slot> slots) {
   return absl::OkStatus();
 }
 
-// Servers of an earlier release convert no times. They can still take older records, and then
-// take over their log time.
-absl::Status SlotSender::ChooseClock(uint64_t gid) {
-  clock_.reset();
-  if (system_.apply_level < kClockLevel) {
-    const wire::Import question{.move = plan_.move, .level = kClockLevel};
-    absl::Status asked = Insist(gid, [&] { return target_.Send(gid, question); });
-    if (!asked.ok()) return absl::IsUnimplemented(asked) ? absl::OkStatus() : asked;
-  }
+absl::Status SlotSender::ChooseClock() {
   KDB_ASSIGN_OR_RETURN(const exec::ExpiryHold hold, exec::ReadHold(engine_));
   const int64_t since_ms = kv::HeldSince(hold, system_.log_time_ms);
   exec::LogCalendar calendar = plan_.calendars[from_];
@@ -85,8 +78,8 @@ absl::Status SlotSender::ChooseClock(uint64_t gid) {
 // Afterwards a target with a hold joins the starts, and only one without a hold uses the offset.
 absl::Status SlotSender::KeepOutOfFuture(uint64_t gid) {
   const bool serves = plan_.serving.contains(gid) && !KDB_MUTANT(held_copy_lifts_log_time);
-  if (!clock_ || (clock_->held_since_ms != 0 && !serves)) return absl::OkStatus();
-  const auto calendar = exec::LogCalendar::RightFrom(clock_->right_from_ms);
+  if (clock_.held_since_ms != 0 && !serves) return absl::OkStatus();
+  const auto calendar = exec::LogCalendar::RightFrom(clock_.right_from_ms);
   const wire::Import question{
       .move = plan_.move,
       .level = kClockLevel,
@@ -94,7 +87,7 @@ absl::Status SlotSender::KeepOutOfFuture(uint64_t gid) {
   KDB_RETURN_IF_ERROR(Insist(gid, [&] { return target_.Send(gid, question); }));
   const int64_t age_ms =
       calendar.WallOf(target_.LastAnswerMs()) - calendar.WallOf(system_.log_time_ms);
-  clock_->offset_ms = std::min(clock_->offset_ms, age_ms);
+  clock_.offset_ms = std::min(clock_.offset_ms, age_ms);
   return absl::OkStatus();
 }
 
@@ -195,7 +188,7 @@ absl::Status SlotSender::RenewHold(uint64_t gid, Portion portion) {
   if (plan_.held_until_ms == 0 || hold.end_ms < plan_.held_until_ms) {
     plan_.held_until_ms = hold.end_ms;
   }
-  const auto calendar = exec::LogCalendar::RightFrom(clock_ ? clock_->right_from_ms : 0);
+  const auto calendar = exec::LogCalendar::RightFrom(clock_.right_from_ms);
   hold.end_ms = calendar.LogOf(hold.end_ms);
   // Without a calendar, the target takes over this log time, which may be ahead of the clocks.
   if (calendar.right()) hold.end_ms = std::max(hold.end_ms, system_.log_time_ms + left_ms);
@@ -229,7 +222,7 @@ wire::Import SlotSender::NewOp(wire::ImportKind kind, Portion portion) const {
           .level = system_.apply_level,
           .log_time_ms = system_.log_time_ms,
           .slots = {portion.begin(), portion.end()},
-          .clock = timed ? clock_ : std::nullopt};
+          .clock = timed ? std::optional(clock_) : std::nullopt};
 }
 
 uint64_t SlotSender::KeysOf(Portion slots) const {

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <span>
 #include <string>
 #include <utility>
@@ -35,7 +34,7 @@ class SlotSender {
   // Call it first. The keys of `slots` are the total of the progress.
   absl::Status Load(std::span<const shard::Slot> slots);
   // Call it before Transfer, Copy or Finish, whenever their group changes.
-  absl::Status ChooseClock(uint64_t gid);
+  absl::Status ChooseClock();
 
   // Brings the portion to the group, which then owns it. The shared records are the scripts, and
   // those of kv::SharedRecordKeys. A retry raises the plan's attempt.
@@ -68,7 +67,7 @@ class SlotSender {
   FillPlan& plan_;
   const std::string activity_;
   storage::SystemRecord system_;
-  std::optional<wire::SourceClock> clock_;  // for the group that is being filled
+  wire::SourceClock clock_;  // for the group that is being filled
   kv::Slots slots_;
   uint64_t total_keys_ = 0;
   uint64_t sent_keys_ = 0;

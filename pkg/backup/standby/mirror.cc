@@ -56,7 +56,8 @@ absl::Status SyncFilesIn(FileSystem& fs, const std::string& dir) {
 absl::Status CheckFollowable(const Point& point, const ReplayOptions& options) {
   for (const GroupPoint& group : point.groups) {
     if (group.mark.apply_level() >= kClockLevel) continue;
-    return absl::FailedPreconditionError("a standby needs a primary of release 0.8.0 or later");
+    return absl::FailedPreconditionError(
+        "the primary's log is too old for a standby: upgrade the primary, and take a new backup");
   }
   const absl::Status replayable = CheckReplayable(point, options);
   return replayable.ok() ? replayable : WithContext("cannot follow the primary", replayable);

@@ -149,7 +149,7 @@ absl::Status Portions::FillFrom(const GroupPoint& group, const std::vector<shard
   KDB_RETURN_IF_ERROR(sender.Load(slots));
   for (const auto& [to, portion] : CutIntoPortions(slots, plan_.owners)) {
     plan_.attempt = NextAttempt();
-    absl::Status copied = sender.ChooseClock(to);
+    absl::Status copied = sender.ChooseClock();
     if (copied.ok()) copied = sender.Copy(to, portion);
     if (!copied.ok()) return FillError(to, copied);
     backuppb::StandbyState state = parts_.volume.state();
@@ -168,7 +168,7 @@ absl::Status Portions::Own() {
   for (const auto& [from, copy] : parts_.copies) {
     std::set<uint64_t> have_shared;
     auto finish = [&](SlotSender& sender, const auto& portion, SlotSender::Portion slots) {
-      KDB_RETURN_IF_ERROR(sender.ChooseClock(portion.to()));
+      KDB_RETURN_IF_ERROR(sender.ChooseClock());
       return sender.Finish(portion.to(), slots, have_shared.insert(portion.to()).second);
     };
     KDB_RETURN_IF_ERROR(ForEachPortionOf(from, finish));

@@ -9,7 +9,6 @@
 #include "pkg/base/status.h"
 #include "pkg/datadir/identity.h"
 #include "pkg/rpc/admin_client.h"
-#include "pkg/shard/feature_versions.h"
 
 namespace kdb::backup {
 namespace {
@@ -54,10 +53,7 @@ absl::Status RpcStandbyCluster::Bootstrap(const Point& point) {
                     "on empty directories, and do not bootstrap or join them; nothing was changed",
                     options_.meta[0], id_, primary));
   }
-  // Meta is behind only if one of its servers restarted in the cluster's first moment.
-  if (catalog.apply_level() < shard::kFinalized.meta) {
-    KDB_RETURN_IF_ERROR(cluster_.meta().FinalizeUpgrade(NewCluster::kChangeTimeout));
-  }
+  KDB_RETURN_IF_ERROR(cluster_.RaiseMeta(point));
   catalog::RoleStep follow;
   follow.mutable_follow()->set_primary(primary);
   KDB_RETURN_IF_ERROR(ChangeRole(follow));

@@ -58,11 +58,12 @@ absl::Status CheckNoRescue(const catalog::Catalog& catalog) {
 // A backup is complete without its report. If that is lost, INFO shows an older backup.
 void TellMeta(Servers& servers, const std::string& id, Clock::Duration took,
               const obs::Logger& logger) {
-  if (servers.Catalog().apply_level() < shard::kBackupNoteLevel) return;
   metapb::ReportBackupRequest report;
   report.set_id(id);
   report.set_took_ms(static_cast<uint64_t>(took / milliseconds(1)));
-  if (const absl::Status told = servers.ReportBackup(report); !told.ok()) {
+  absl::Status told = shard::CheckFloor(0, servers.Catalog().apply_level());
+  if (told.ok()) told = servers.ReportBackup(report);
+  if (!told.ok()) {
     logger->warn("cannot report the backup's outcome to meta, so INFO may not show it: {}",
                  std::string(told.message()));
   }

@@ -35,7 +35,7 @@ TEST_F(CreateTest, RestoresIntoAnyNumberOfGroups) {
 }
 
 TEST_F(CreateTest, ReportsEachOutcomeButACancellation) {
-  cluster_.catalog.set_apply_level(shard::kFinalized.meta);
+  cluster_.catalog.set_apply_level(shard::kFloor.meta);
   const std::string id = Create().value().id();
   for (const absl::Status& error : {absl::PermissionDeniedError("no"), absl::CancelledError("")}) {
     cluster_.before = [error](std::string_view) { return error; };
@@ -44,14 +44,14 @@ TEST_F(CreateTest, ReportsEachOutcomeButACancellation) {
   EXPECT_THAT(cluster_.reported_backups, ::testing::ElementsAre(id, ""));
 }
 
-TEST_F(CreateTest, ReportsNothingBeforeTheFinalization) {
-  cluster_.catalog.set_apply_level(shard::kPreviousRelease.meta);
+TEST_F(CreateTest, SucceedsBelowTheFloorWithoutAReport) {
+  cluster_.catalog.set_apply_level(shard::kFloor.meta - 1);
   ASSERT_TRUE(Create().ok());
   EXPECT_THAT(cluster_.reported_backups, ::testing::IsEmpty());
 }
 
 TEST_F(CreateTest, SucceedsAlthoughMetaMissesTheReport) {
-  cluster_.catalog.set_apply_level(shard::kFinalized.meta);
+  cluster_.catalog.set_apply_level(shard::kFloor.meta);
   cluster_.answer_to_reports = absl::DeadlineExceededError("meta does not answer");
   EXPECT_TRUE(Create().ok());
   EXPECT_EQ(cluster_.reported_backups.size(), 1);

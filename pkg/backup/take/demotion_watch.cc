@@ -8,6 +8,7 @@
 #include "pkg/backup/time_text.h"
 #include "pkg/base/status.h"
 #include "pkg/shard/cluster_role.h"
+#include "pkg/shard/feature_versions.h"
 
 namespace kdb::backup {
 
@@ -18,7 +19,8 @@ void DemotionWatch::NoteUpload(bool succeeded) {
 
 void DemotionWatch::Step() {
   const catalog::Catalog catalog = parts_.servers.Catalog();
-  if (catalog.apply_level() < shard::kRoleLevel) return;
+  // The archiver also runs below the floor, where meta would refuse these calls.
+  if (!shard::Supports(0, catalog.apply_level(), shard::kFloor)) return;
   const Clock::Duration now = parts_.clock.Monotonic();
   if (catalog.has_demotion() && catalog.demotion().final_ms() == 0 && now >= next_note_) {
     Warn("tell meta of the final recovery point", NoteFinal(catalog.demotion()),
