@@ -14,9 +14,6 @@ absl::StatusOr<metapb::UsersReply> EditUsers(MetaClient& meta, const UsersEdit& 
   };
   while (true) {
     absl::StatusOr<metapb::UsersReply> users = meta.ListUsers(left());
-    if (absl::IsUnimplemented(users.status())) {
-      return absl::UnimplementedError("the meta servers run a release without users: upgrade them");
-    }
     KDB_RETURN_IF_ERROR(users.status());
     KDB_ASSIGN_OR_RETURN(const UserChanges changes, edit(*users));
     if (changes.empty()) return users;

@@ -149,11 +149,10 @@ void Gossip::OnAnswer(const std::string& address, const absl::StatusOr<gossippb:
   contact = {.due = clock_.Monotonic(), .asking = false};
   const Knowledge own = host_.knowledge();
   if (answer.ok() && IsOwnCluster(own, answer->cluster_id())) {
-    const bool older = answer->uuid().empty();
-    contact.due += older ? kAskOlderAgainAfter : kAskAgainAfter;
+    contact.due += kAskAgainAfter;
     const gossippb::View view = ViewFor(own, *answer);
     const bool lacks_fence = own.fenced && !answer->fenced() && IsOwnPeer(own, *answer);
-    if ((view.has_catalog() || lacks_fence) && !older && !own.uuid.empty() &&
+    if ((view.has_catalog() || lacks_fence) && !own.uuid.empty() &&
         !KDB_MUTANT(gossip_never_tells)) {
       calls_.Tell(address, view);
     }

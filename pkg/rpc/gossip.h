@@ -49,8 +49,7 @@ class GossipCalls {
   using Done = std::function<void(const absl::StatusOr<gossippb::View>&)>;
 
   virtual ~GossipCalls() = default;
-  // `done` runs later on that executor, within a few seconds. A server that cannot be told, because
-  // it runs an older release, has a view without a uuid.
+  // `done` runs later on that executor, within a few seconds.
   virtual void Ask(const std::string& address, const gossippb::View& own, Done done) = 0;
   virtual void Tell(const std::string& address, const gossippb::View& own) = 0;
 };
@@ -60,8 +59,6 @@ class Gossip {
  public:
   static constexpr std::chrono::seconds kRoundEvery{1};  // a silent server is asked this often
   static constexpr std::chrono::seconds kAskAgainAfter{10};
-  // An older release always sends its whole catalog.
-  static constexpr std::chrono::seconds kAskOlderAgainAfter{60};
   // Other groups have too many servers to ask all. A round draws one, or this many at the start
   // and after news.
   static constexpr size_t kFirstDraw = 16;

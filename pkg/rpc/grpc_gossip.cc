@@ -7,10 +7,7 @@
 #include "pkg/rpc/call_group.h"
 #include "pkg/rpc/channel.h"
 #include "pkg/rpc/connections.h"
-#include "pkg/rpc/generation.h"
-#include "pkg/rpc/lacks_call.h"
 #include "proto/gossip.grpc.pb.h"
-#include "proto/shard.grpc.pb.h"
 
 namespace kdb::rpc {
 namespace {
@@ -20,24 +17,12 @@ constexpr size_t kMaxGossipConnections = 64;
 // Less than a round, so that no round waits for gRPC's next attempt to connect.
 constexpr std::chrono::milliseconds kGossipRenewAfter{500};
 
-// A server of an older release shows only its catalog.
-gossippb::View ViewOfOlder(const catalog::Catalog& catalog) {
-  gossippb::View view;
-  view.set_cluster_id(catalog.cluster_id());
-  view.set_generation(GenerationOf(catalog));
-  view.set_abandoned(static_cast<uint64_t>(catalog.abandoned_size()));
-  *view.mutable_catalog() = catalog;
-  return view;
-}
-
 }  // namespace
 
 class GrpcGossip::Calls final : public GossipCalls {
  public:
   Calls(Executor& executor, const tls::Policy& tls)
-      : servers_("gossip", kMaxGossipConnections, tls, kGossipRenewAfter),
-        older_servers_("gossip", kMaxGossipConnections, tls, kGossipRenewAfter),
-        ends_(executor) {}
+      : servers_("gossip", kMaxGossipConnections, tls, kGossipRenewAfter), ends_(executor) {}
 
   void Stop() {
     ends_.Close();
@@ -48,8 +33,7 @@ class GrpcGossip::Calls final : public GossipCalls {
   void Ask(const std::string& address, const gossippb::View& own, Done done) override {
     Call<gossippb::View>(
         servers_.To(address), own, [](auto& stub, auto... args) { stub.Ask(args...); },
-        [this, address, done](const absl::Status& status, const gossippb::View& view) {
-          if (LacksCall(status)) return AskOlder(address, done);
+        [done](const absl::Status& status, const gossippb::View& view) {
           status.ok() ? done(view) : done(status);
         });
   }
@@ -62,23 +46,16 @@ class GrpcGossip::Calls final : public GossipCalls {
   }
 
  private:
-  void AskOlder(const std::string& address, const Done& done) {
-    Call<shardpb::QueryReply>(
-        older_servers_.To(address), shardpb::QueryRequest(),
-        [](auto& stub, auto... args) { stub.Query(args...); },
-        [done](const absl::Status& status, const shardpb::QueryReply& reply) {
-          status.ok() ? done(ViewOfOlder(reply.catalog())) : done(status);
-        });
-  }
+  using Server = std::shared_ptr<const Connections<gossippb::Gossip>::Connection>;
 
-  template <typename Reply, typename Server, typename Request, typename Begin>
-  void Call(const Server& server, const Request& request, Begin begin,
+  template <typename Reply, typename Begin>
+  void Call(const Server& server, const gossippb::View& request, Begin begin,
             const std::function<void(const absl::Status&, const Reply&)>& end) {
     struct State {
       explicit State(CallGroup& group) : context(group, kGossipTimeout) {}
       Server server;
       CallContext context;
-      Request request;
+      gossippb::View request;
       Reply reply;
     };
     const auto state = std::make_shared<State>(group_);
@@ -98,7 +75,6 @@ class GrpcGossip::Calls final : public GossipCalls {
 
   CallGroup group_;
   Connections<gossippb::Gossip> servers_;
-  Connections<shardpb::Admin> older_servers_;
   // Used only on the executor, because gRPC's threads must not destroy a channel. shared_ptr only
   // erases the type.
   std::map<const void*, std::shared_ptr<void>> running_;

@@ -20,8 +20,7 @@ inline absl::Status LeaveKnownGroup(MetaClient& meta, uint64_t gid, MetaClient::
       std::any_of(catalog.groups().begin(), catalog.groups().end(),
                   [gid](const catalog::Group& group) { return group.gid() == gid; }) ||
       std::binary_search(catalog.retired().begin(), catalog.retired().end(), gid);
-  // Below apply level 2 the catalog lists no retired groups, and meta refuses unknown ones itself.
-  if (!known && gid != 0 && catalog.apply_level() >= 2) {
+  if (!known && gid != 0) {
     return absl::NotFoundError(fmt::format("there is no group {}", gid));
   }
   return meta.Leave(gid, timeout);

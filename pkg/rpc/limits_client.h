@@ -13,8 +13,7 @@
 namespace kdb::rpc {
 
 // Thread-safe. A call finds the leader of the database's group, and waits `timeout` for each
-// server. INVALID_ARGUMENT: see shard::CheckLimit. UNIMPLEMENTED: the servers need an upgrade.
-// UNAVAILABLE: try again with a new catalog.
+// server. INVALID_ARGUMENT: see shard::CheckLimit. UNAVAILABLE: try again with a new catalog.
 class LimitsClient {
  public:
   using Timeout = std::chrono::milliseconds;
@@ -36,7 +35,6 @@ class LimitsClient {
   template <typename Reply, typename Request, typename Method>
   absl::StatusOr<Reply> AskOwner(const catalog::Catalog& catalog, uint32_t database,
                                  Request request, Timeout timeout, Method method);
-  absl::Status CheckReleases(const catalog::Catalog& catalog, Timeout timeout);
 
   CallGroup calls_;
   Connections<limitspb::Limits> connections_;

@@ -48,14 +48,6 @@ TEST_F(PackedCatalogTest, AWholeCatalogIsTheBaseOfTheNextDifference) {
   EXPECT_EQ(unpacker_.Request().version(), 0u);
 }
 
-TEST_F(PackedCatalogTest, ReadsThePlainCatalogOfAnOlderServer) {
-  ASSERT_EQ(Unpacked(PackCatalog(first_, {})), first_.bytes);
-  metapb::WatchReply plain;
-  *plain.mutable_catalog() = CatalogOfGroups(11, 2);
-  EXPECT_EQ(Unpacked(plain), second_.bytes);
-  EXPECT_EQ(unpacker_.Request().base(), first_.checksum);
-}
-
 TEST_F(PackedCatalogTest, ASmallChangeOfTheLargestCatalogIsSmall) {
   catalog::Catalog catalog = CatalogOfGroups(1024, 1);
   Random random(2);

@@ -7,10 +7,8 @@
 #include <memory>
 #include <string>
 
-#include "pkg/base/apply_levels.h"
 #include "pkg/ctl/moves/move_test_util.h"
 #include "pkg/rpc/channel.h"
-#include "proto/rescue.grpc.pb.h"
 
 namespace kdb::ctl {
 namespace {
@@ -47,33 +45,16 @@ struct FakeLimits final : limitspb::Limits::Service {
   std::atomic<bool> busy_once = false;
 };
 
-struct FakeGroupLevel final : rescuepb::Copies::Service {
-  grpc::Status Inspect(grpc::ServerContext*, const rescuepb::InspectRequest*,
-                       rescuepb::ServerState* reply) override {
-    reply->set_gid(gid);
-    reply->set_apply_level(level);
-    return {code, ""};
-  }
-
-  std::atomic<uint64_t> gid = 0;
-  std::atomic<uint32_t> level = kLimitLevel;
-  std::atomic<grpc::StatusCode> code = grpc::StatusCode::OK;
-};
-
 // Group 1 owns all slots, and its server also plays meta.
 class DatabaseCommandsTest : public ::testing::Test, metapb::Meta::Service {
  protected:
   DatabaseCommandsTest() {
     catalog_.mutable_slots(0)->set_epoch(1);
-    for (const int i : {0, 1}) {
-      grpc::ServerBuilder builder;
-      groups_[i].gid = catalog_.groups(i).gid();
-      builder.RegisterService(&groups_[i]);
-      if (i == 0) builder.RegisterService(this).RegisterService(&limits_);
-      int port = 0;
-      servers_[i] = *rpc::StartServer(builder, "127.0.0.1:0", &port);
-      catalog_.mutable_groups(i)->add_members()->set_address("127.0.0.1:" + std::to_string(port));
-    }
+    grpc::ServerBuilder builder;
+    builder.RegisterService(this).RegisterService(&limits_);
+    int port = 0;
+    server_ = *rpc::StartServer(builder, "127.0.0.1:0", &port);
+    catalog_.mutable_groups(0)->add_members()->set_address("127.0.0.1:" + std::to_string(port));
   }
 
   std::string Set(const LimitArgs& args) {
@@ -86,7 +67,6 @@ class DatabaseCommandsTest : public ::testing::Test, metapb::Meta::Service {
   }
 
   FakeLimits limits_;
-  FakeGroupLevel groups_[2];
 
  private:
   grpc::Status Query(grpc::ServerContext*, const metapb::QueryRequest*,
@@ -96,7 +76,7 @@ class DatabaseCommandsTest : public ::testing::Test, metapb::Meta::Service {
   }
 
   catalog::Catalog catalog_ = TwoGroups(1024).catalog();
-  std::unique_ptr<grpc::Server> servers_[2];
+  std::unique_ptr<grpc::Server> server_;
 };
 
 TEST_F(DatabaseCommandsTest, ACacheShrinksWithYesAndStaysACache) {
@@ -118,23 +98,11 @@ TEST_F(DatabaseCommandsTest, ANewSizeDoesNotUndoASwitchToRefuse) {
   }
 }
 
-TEST_F(DatabaseCommandsTest, OnlyAFirstLimitNeedsTheLevelOfEveryGroup) {
-  groups_[1].level = kLimitLevel - 1;
-  EXPECT_EQ(Set({.database = "2", .when_full = "refuse"}), "OK");
+TEST_F(DatabaseCommandsTest, AFirstLimitNeedsOnlyTheGroupOfItsDatabase) {
   EXPECT_EQ(Set({.database = "2", .max_size = "none"}), "OK");
-  const LimitArgs first = {.database = "2", .max_size = "5G"};
-  EXPECT_THAT(Set(first), HasSubstr("group 2 is at feature version 12"));
-  groups_[1].level = kLimitLevel;
-  groups_[1].code = grpc::StatusCode::UNIMPLEMENTED;
-  EXPECT_THAT(Set(first), HasSubstr("upgrade all kv servers"));
-  groups_[1].code = grpc::StatusCode::UNAVAILABLE;
-  EXPECT_THAT(Set(first), HasSubstr("cannot tell whether group 2"));
-  groups_[1].code = grpc::StatusCode::OK;
-  groups_[1].gid = 7;
-  EXPECT_THAT(Set(first), HasSubstr("cannot tell whether group 2"));
   EXPECT_EQ(limits_.max_bytes, 0u);
-  groups_[1].gid = 2;
-  EXPECT_EQ(Set(first), "OK");
+  EXPECT_EQ(Set({.database = "2", .max_size = "5G", .when_full = "refuse"}), "OK");
+  EXPECT_EQ(limits_.max_bytes, 5'000'000'000u);
 }
 
 }  // namespace
