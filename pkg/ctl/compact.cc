@@ -11,16 +11,10 @@
 #include "pkg/ctl/printable.h"
 #include "pkg/ctl/rescue_format.h"
 #include "pkg/rpc/admin_client.h"
-#include "pkg/rpc/lacks_call.h"
 #include "pkg/rpc/meta_client.h"
 
 namespace kdb::ctl {
 namespace {
-
-std::string WhyNotCompacting(const absl::Status& answer) {
-  if (rpc::LacksCall(answer)) return "its release is older than 0.9.0; upgrade it first";
-  return std::string(answer.message());
-}
 
 std::string CompactionJson(const catalog::Group& group, const std::vector<absl::Status>& answers) {
   nlohmann::json members = nlohmann::json::array();
@@ -28,7 +22,7 @@ std::string CompactionJson(const catalog::Group& group, const std::vector<absl::
     members.push_back({{"id", group.members(i).id()},
                        {"address", group.members(i).address()},
                        {"started", answers[i].ok()},
-                       {"trouble", WhyNotCompacting(answers[i])}});
+                       {"trouble", std::string(answers[i].message())}});
   }
   const nlohmann::json json{{"gid", group.gid()}, {"members", members}};
   return json.dump(2, ' ', false, nlohmann::json::error_handler_t::replace) + "\n";
@@ -56,7 +50,7 @@ std::string FormatCompaction(const catalog::Group& group, const std::vector<absl
   for (int i = 0; i < group.members_size(); ++i) {
     text += fmt::format(
         "member {} at {}: {}\n", group.members(i).id(), group.members(i).address(),
-        answers[i].ok() ? "compacting" : "not compacting: " + WhyNotCompacting(answers[i]));
+        answers[i].ok() ? "compacting" : "not compacting: " + std::string(answers[i].message()));
   }
   if (std::ranges::any_of(answers, &absl::Status::ok)) {
     text +=

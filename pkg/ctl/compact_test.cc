@@ -35,13 +35,14 @@ TEST_F(CompactTest, FindsOnlyGroupsThatHaveData) {
 }
 
 TEST_F(CompactTest, SaysWhyAMemberDidNotStart) {
-  const std::vector<absl::Status> answers = {
-      absl::OkStatus(), absl::UnavailableError("no connection"), absl::UnimplementedError("")};
+  const std::vector<absl::Status> answers = {absl::OkStatus(),
+                                             absl::UnavailableError("no connection"),
+                                             absl::FailedPreconditionError("it is quarantined")};
   EXPECT_EQ(
       FormatCompaction(group_, answers, Output::kText),
       "member 1 at kv1: compacting\n"
       "member 2 at kv2: not compacting: no connection\n"
-      "member 4 at kv4: not compacting: its release is older than 0.9.0; upgrade it first\n"
+      "member 4 at kv4: not compacting: it is quarantined\n"
       "The metric kdb_rocksdb_reclaim_queued_tables rises soon, and returns to 0 at the end.\n");
   EXPECT_THAT(FormatCompaction(group_, answers, Output::kJson),
               ::testing::HasSubstr(R"("trouble": "no connection")"));

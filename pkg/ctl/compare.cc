@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <set>
 #include <string>
 #include <thread>
 #include <vector>
@@ -13,7 +12,6 @@
 #include "pkg/ctl/comparison.h"
 #include "pkg/ctl/rescue_format.h"
 #include "pkg/rpc/admin_client.h"
-#include "pkg/rpc/lacks_call.h"
 #include "pkg/rpc/meta_client.h"
 
 namespace kdb::ctl {
@@ -37,7 +35,7 @@ class GroupComparer {
       std::this_thread::sleep_for(kPollEvery);
       status = TryToBegin();
     }
-    began_ = progress_ = Clock::now();
+    progress_ = Clock::now();
     waiting_ = status.ok();
     result_.trouble = std::string(status.message());
   }
@@ -49,15 +47,10 @@ class GroupComparer {
     result_.Merge(AskMembers(), after_);
     const Clock::time_point now = Clock::now();
     if (result_.Has(MemberHash::State::kHashing) || AppliedByLaggards() != before) progress_ = now;
-    // An older release does not show its progress, so it gets twice the time of the others.
-    const Clock::duration patience =
-        result_.Has(MemberHash::State::kOlder)
-            ? std::max<Clock::duration>(kOlderPatience, progress_ - began_)
-            : kSilentPatience;
     const bool open =
         std::any_of(result_.members.begin(), result_.members.end(),
                     [](const auto& m) { return m.state != MemberHash::State::kEnded; });
-    waiting_ = open && now - progress_ < patience;
+    waiting_ = open && now - progress_ < kSilentPatience;
     return waiting_;
   }
 
@@ -66,7 +59,6 @@ class GroupComparer {
  private:
   static constexpr std::chrono::milliseconds kCallTimeout{3000};
   static constexpr std::chrono::seconds kSilentPatience{5};
-  static constexpr std::chrono::seconds kOlderPatience{20};
 
   static bool MayPass(const absl::Status& status) {
     return absl::IsUnavailable(status) || absl::IsFailedPrecondition(status) ||
@@ -92,31 +84,15 @@ class GroupComparer {
     if (leader == result_.members.end()) return absl::UnavailableError("the group has no leader");
     const auto started = admin_.StartHashReport(
         leader->address, Request<shardpb::StartHashReportRequest>(), kCallTimeout);
-    if (rpc::LacksCall(started.status())) {
-      return absl::UnimplementedError(fmt::format(
-          "its leader, member {}, runs an older release that cannot begin this check. Let an "
-          "upgraded member lead: kdbctl transfer-leader {} MEMBER",
-          leader->id, result_.gid));
-    }
     if (started.ok()) after_ = started->after();
     return started.status();
   }
 
-  // Asks a member of an older release only once, because with TLS it logs each refusal.
   rpc::AdminClient::Replies<shardpb::GetHashReportReply> AskMembers() {
     std::vector<std::string> addresses;
-    for (const MemberHash& member : result_.members) {
-      if (!older_.contains(member.id)) addresses.push_back(member.address);
-    }
-    auto replies =
-        admin_.GetHashReport(addresses, Request<shardpb::GetHashReportRequest>(), kCallTimeout);
-    for (size_t i = 0; i < result_.members.size(); ++i) {
-      if (older_.contains(result_.members[i].id)) {
-        replies.emplace(replies.begin() + static_cast<ptrdiff_t>(i), absl::UnimplementedError(""));
-      }
-      if (rpc::LacksCall(replies[i].status())) older_.insert(result_.members[i].id);
-    }
-    return replies;
+    addresses.reserve(result_.members.size());
+    for (const MemberHash& member : result_.members) addresses.push_back(member.address);
+    return admin_.GetHashReport(addresses, Request<shardpb::GetHashReportRequest>(), kCallTimeout);
   }
 
   // Returns a sum that changes while members that are behind catch up. Without a known entry there
@@ -134,10 +110,9 @@ class GroupComparer {
   rpc::AdminClient& admin_;
   std::string cluster_id_ = options_.cluster_id;
   Comparison result_;
-  std::set<uint64_t> older_;  // ids of members
   uint64_t after_ = 0;
   bool waiting_ = false;
-  Clock::time_point began_, progress_;
+  Clock::time_point progress_;
 };
 
 absl::StatusOr<std::vector<uint64_t>> GroupsToCompare(const catalog::Catalog& catalog,

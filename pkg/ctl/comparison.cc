@@ -6,7 +6,6 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
-#include "pkg/rpc/lacks_call.h"
 #include "pkg/shard/group_name.h"
 
 namespace kdb::ctl {
@@ -18,10 +17,6 @@ void TakeReport(const absl::StatusOr<shardpb::GetHashReportReply>& reply, uint64
     member.state = state;
     member.trouble = trouble;
   };
-  if (rpc::LacksCall(reply.status())) {
-    return set(MemberHash::State::kOlder,
-               "it runs an older release, and has not sent its hash to a leader of this release");
-  }
   if (!reply.ok()) return set(MemberHash::State::kSilent, std::string(reply.status().message()));
   if (reply->member_id() != member.id) {
     return set(MemberHash::State::kSilent,
@@ -118,16 +113,7 @@ void Comparison::Merge(const std::vector<absl::StatusOr<shardpb::GetHashReportRe
     for (MemberHash& member : members) member = {.id = member.id, .address = member.address};
   }
   for (size_t i = 0; i < members.size(); ++i) {
-    MemberHash& member = members[i];
-    for (const auto& reply : replies) {
-      if (!reply.ok() || index == 0 || reply->index() != index) continue;
-      const auto told = reply->peer_hashes().find(member.id);
-      if (told == reply->peer_hashes().end()) continue;
-      member.state = MemberHash::State::kEnded;
-      member.hash = told->second;
-      member.trouble.clear();
-    }
-    if (!member.hash) TakeReport(replies[i], index, member);
+    if (!members[i].hash) TakeReport(replies[i], index, members[i]);
   }
 }
 

@@ -19,7 +19,6 @@ struct MemberHash {
     kSilent,   // it does not answer, or has passed the entry without hashing
     kBehind,   // it has not applied the entry yet
     kHashing,  // it is reading its state
-    kOlder,    // it runs an older release, and the leader has no hash from it yet
     kEnded,    // with a hash or with a failure
   };
 

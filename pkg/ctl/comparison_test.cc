@@ -91,21 +91,6 @@ TEST_F(ComparisonTest, OnlyHashesOfTheNewestEntryAreCompared) {
   EXPECT_TRUE(Outcome().ok()) << "a hash that was given stays";
 }
 
-TEST_F(ComparisonTest, TheLeaderHasTheHashesOfAnOlderRelease) {
-  const absl::Status plain = absl::UnimplementedError("");
-  const absl::Status with_tls = absl::PermissionDeniedError(
-      "role admin may not use this unknown method at a server of role kv");
-  shardpb::GetHashReportReply leader = Hashed(2, 7);
-  group_.Merge({plain, leader, with_tls}, kAfter);
-  EXPECT_EQ(group_.members[0].state, State::kOlder);
-  EXPECT_EQ(group_.members[2].state, State::kOlder);
-  (*leader.mutable_peer_hashes())[1] = 7;
-  (*leader.mutable_peer_hashes())[3] = 8;
-  group_.Merge({plain, leader, with_tls}, kAfter);
-  EXPECT_TRUE(group_.Complete());
-  EXPECT_TRUE(group_.Differs());
-}
-
 TEST_F(ComparisonTest, AnotherMemberAtTheAddressDoesNotCount) {
   group_.Merge({Hashed(1, 7), Hashed(2, 7), Hashed(4, 7)}, kAfter);
   EXPECT_FALSE(group_.Complete());

@@ -83,8 +83,8 @@ absl::Status DatabaseCommands::List() {
   std::set<uint64_t> silent;  // groups
   absl::Status error;
   if (catalog_.groups_size() == 1) {
-    // Only a standalone of release 0.9.0 or later has this limit, so an error means that there is
-    // none. The other databases report a silent group.
+    // Only a standalone has this limit, so an error means that there is none. The other databases
+    // report a silent group.
     const auto first = limits_.Get(catalog_, 0, options_.timeout);
     if (first.ok() && first->max_bytes() != 0) databases.push_back(*first);
   }

@@ -12,7 +12,6 @@
 #include "pkg/ctl/moves/progress_bar.h"
 #include "pkg/ctl/moves/rebalance_plan.h"
 #include "pkg/ctl/printable.h"
-#include "pkg/rpc/lacks_call.h"
 
 namespace kdb::ctl {
 namespace {
@@ -27,24 +26,6 @@ constexpr std::chrono::milliseconds kPollTimeout{2000};  // Ctrl-C may take this
 constexpr std::chrono::minutes kMetaSilence{2};
 constexpr char kMovesGoOn[] =
     "The slot migrations continue: kdbctl moves shows them, kdbctl moves cancel stops them";
-
-absl::Status ExplainOldMeta(const absl::Status& status) {
-  if (!absl::IsUnimplemented(status)) return status;
-  return absl::UnimplementedError(
-      "the meta servers run a release that cannot move slots: upgrade all servers first");
-}
-
-template <typename T>
-absl::StatusOr<T> ExplainOldMeta(absl::StatusOr<T> reply) {
-  if (!reply.ok()) return ExplainOldMeta(reply.status());
-  return reply;
-}
-
-absl::Status NoBalancer() {
-  return absl::UnimplementedError(
-      "balancing and pins need release 0.8.0 on every meta server: upgrade all of them; nothing "
-      "was changed");
-}
 
 absl::Status EndedEarly(const Progress& progress, const catalog::Catalog& catalog) {
   if (catalog.has_rescue()) {
@@ -72,12 +53,11 @@ absl::Status MoveCommands::Move(uint64_t gid, const std::string& slots) {
   KDB_ASSIGN_OR_RETURN(const std::vector<shard::Slot> parsed, shard::ParseSlots(slots));
   KDB_ASSIGN_OR_RETURN(const catalog::Catalog before, ReadCatalog());
   KDB_RETURN_IF_ERROR(CheckNotInterrupted());
-  if (args_.pin) KDB_RETURN_IF_ERROR(SetBalance({}));  // an older meta refuses before slots move
   KDB_RETURN_IF_ERROR(meta_.Move(gid, {parsed.begin(), parsed.end()}, options_.timeout));
   if (args_.pin) {
     metapb::SetBalanceRequest request;
     request.mutable_pin()->Assign(parsed.begin(), parsed.end());
-    if (const absl::Status pinned = SetBalance(request); !pinned.ok()) {
+    if (const absl::Status pinned = meta_.SetBalance(request, options_.timeout); !pinned.ok()) {
       return absl::Status(pinned.code(),
                           "the slots move, but may not be pinned; repeat the command: " +
                               std::string(pinned.message()));
@@ -117,12 +97,12 @@ absl::Status MoveCommands::Rebalance(const std::vector<uint64_t>& gids) {
   KDB_RETURN_IF_ERROR(CheckNotInterrupted());
   KDB_RETURN_IF_ERROR(LogPins(plan.pins));  // first, because meta plans around them
   metapb::SetGroupsReply started;
-  const absl::Status set = ExplainOldMeta(meta_.SetGroups(plan.gids, options_.timeout, &started));
+  const absl::Status set = meta_.SetGroups(plan.gids, options_.timeout, &started);
   if (!set.ok() && !plan.pins.empty()) {
     terminal_.PrintError("Database 0 stays pinned. To undo that: kdbctl shard unpin 0-1023\n");
   }
   KDB_RETURN_IF_ERROR(set);
-  AdoptPlan(started.has_plan() ? &started.plan() : nullptr, plan);
+  AdoptPlan(started.plan(), plan);
   if (!json())
     terminal_.Print(PlanText(plan) +
                     (plan.weighed.by_weight() ? PlanWeightsText(plan.weighed) : ""));
@@ -151,22 +131,21 @@ absl::Status MoveCommands::Rebalance(const std::vector<uint64_t>& gids) {
 }
 
 absl::Status MoveCommands::List() {
-  KDB_ASSIGN_OR_RETURN(const metapb::ListMovesReply reply,
-                       ExplainOldMeta(meta_.ListMoves(options_.timeout)));
+  KDB_ASSIGN_OR_RETURN(const metapb::ListMovesReply reply, meta_.ListMoves(options_.timeout));
   terminal_.Print(json() ? MovesJson(reply).dump(2) + "\n" : MovesText(reply));
   return absl::OkStatus();
 }
 
 absl::Status MoveCommands::ListRounds() {
   KDB_ASSIGN_OR_RETURN(const metapb::ListCrossSlotReply reply,
-                       ExplainOldMeta(meta_.ListCrossSlot(options_.timeout)));
+                       meta_.ListCrossSlot(options_.timeout));
   terminal_.Print(json() ? RoundsJson(reply).dump(2) + "\n" : RoundsText(reply));
   return absl::OkStatus();
 }
 
 absl::Status MoveCommands::Cancel(uint64_t plan) {
   KDB_ASSIGN_OR_RETURN(const metapb::CancelMovesReply reply,
-                       ExplainOldMeta(meta_.CancelMoves(plan, options_.timeout)));
+                       meta_.CancelMoves(plan, options_.timeout));
   if (json()) {
     terminal_.Print(nlohmann::json{{"ok", true}, {"cancelled", reply.cancelled()}}.dump() + "\n");
   } else if (reply.cancelled() > 0) {
@@ -183,7 +162,7 @@ absl::Status MoveCommands::Unpin(const std::string& slots) {
   KDB_ASSIGN_OR_RETURN(const std::vector<shard::Slot> parsed, shard::ParseSlots(slots));
   metapb::SetBalanceRequest request;
   request.mutable_unpin()->Assign(parsed.begin(), parsed.end());
-  KDB_RETURN_IF_ERROR(SetBalance(request));
+  KDB_RETURN_IF_ERROR(meta_.SetBalance(request, options_.timeout));
   terminal_.Print(json() ? "{\"ok\": true}\n" : "OK\n");
   return absl::OkStatus();
 }
@@ -191,7 +170,7 @@ absl::Status MoveCommands::Unpin(const std::string& slots) {
 absl::Status MoveCommands::SwitchBalance(bool on) {
   metapb::SetBalanceRequest request;
   request.set_on(on);
-  KDB_RETURN_IF_ERROR(SetBalance(request));
+  KDB_RETURN_IF_ERROR(meta_.SetBalance(request, options_.timeout));
   const char* text =
       on ? "Balancing is on; to watch: kdbctl balance status\n"
          : "Balancing is off. A running slot migration continues; see kdbctl moves\n";
@@ -200,9 +179,7 @@ absl::Status MoveCommands::SwitchBalance(bool on) {
 }
 
 absl::Status MoveCommands::ShowBalance() {
-  KDB_ASSIGN_OR_RETURN(const metapb::ListMovesReply reply,
-                       ExplainOldMeta(meta_.ListMoves(options_.timeout)));
-  if (!reply.has_balance()) return NoBalancer();
+  KDB_ASSIGN_OR_RETURN(const metapb::ListMovesReply reply, meta_.ListMoves(options_.timeout));
   constexpr size_t kShownKeys = 5;
   std::vector<std::string> hot_keys;
   if (reply.balance().state() == metapb::BalanceStatus::SLOT_TOO_HEAVY) {
@@ -218,20 +195,12 @@ absl::Status MoveCommands::ShowBalance() {
   return absl::OkStatus();
 }
 
-absl::Status MoveCommands::SetBalance(const metapb::SetBalanceRequest& request) {
-  const absl::Status status = meta_.SetBalance(request, options_.timeout);
-  return rpc::LacksCall(status) ? NoBalancer() : status;
-}
-
 absl::StatusOr<catalog::Catalog> MoveCommands::ReadCatalog() {
   KDB_ASSIGN_OR_RETURN(const metapb::QueryReply reply, meta_.Query(options_.timeout));
   meta_.Learn(rpc::MetaServersOf(reply.catalog()), reply.catalog().cluster_id());
-  // Any server answers a query, maybe from an old catalog. Only the leader lists moves, but older
-  // releases lack that call.
-  const absl::StatusOr<metapb::ListMovesReply> newest = meta_.ListMoves(options_.timeout);
-  if (absl::IsUnimplemented(newest.status())) return reply.catalog();
-  if (!newest.ok()) return newest.status();
-  return newest->catalog();
+  // Any server answers a query, maybe from an old catalog. Only the leader lists moves.
+  KDB_ASSIGN_OR_RETURN(const metapb::ListMovesReply newest, meta_.ListMoves(options_.timeout));
+  return newest.catalog();
 }
 
 absl::Status MoveCommands::ConfirmRetirement(const RebalancePlan& plan) {
@@ -246,9 +215,7 @@ absl::Status MoveCommands::ConfirmRetirement(const RebalancePlan& plan) {
 
 absl::StatusOr<RebalancePlan> MoveCommands::PlanOnlyDatabases(const std::vector<uint64_t>& gids) {
   // Meta answers once the groups have reported anew, so a database that was just filled counts.
-  const absl::Status reported = meta_.PlanGroups(gids, options_.timeout).status();
-  if (rpc::LacksCall(reported)) return NoBalancer();
-  KDB_RETURN_IF_ERROR(reported);
+  KDB_RETURN_IF_ERROR(meta_.PlanGroups(gids, options_.timeout).status());
   KDB_ASSIGN_OR_RETURN(const metapb::ListWeightsReply weights,
                        meta_.ListWeights(/*slot_stats=*/false, options_.timeout));
   return PlanForOnlyDatabases(weights, gids);
@@ -259,19 +226,18 @@ absl::Status MoveCommands::LogPins(const shard::PinChange& pins) {
   metapb::SetBalanceRequest request;
   request.mutable_pin()->Assign(pins.pin.begin(), pins.pin.end());
   request.mutable_unpin()->Assign(pins.unpin.begin(), pins.unpin.end());
-  return SetBalance(request);
+  return meta_.SetBalance(request, options_.timeout);
 }
 
 absl::Status MoveCommands::PrintDryRun(RebalancePlan plan) {
   if (plan.pins.empty()) {
-    const absl::StatusOr<metapb::Plan> weighed = meta_.PlanGroups(plan.gids, options_.timeout);
-    if (!rpc::LacksCall(weighed.status())) KDB_RETURN_IF_ERROR(weighed.status());
-    AdoptPlan(weighed.ok() ? &*weighed : nullptr, plan);
+    KDB_ASSIGN_OR_RETURN(const metapb::Plan weighed, meta_.PlanGroups(plan.gids, options_.timeout));
+    AdoptPlan(weighed, plan);
   } else if (!plan.moves.empty()) {  // meta does not know the pins
     plan.weighed.set_note("the real run also weighs the databases, and may place them otherwise");
   }
   KDB_ASSIGN_OR_RETURN(const metapb::ListCrossSlotReply counts,
-                       ExplainOldMeta(meta_.ListCrossSlot(options_.timeout)));
+                       meta_.ListCrossSlot(options_.timeout));
   if (!json()) {
     terminal_.Print(PlanText(plan) + PlanWeightsText(plan.weighed) +
                     CrossSlotText(counts, plan.database0_pinned) +

@@ -58,7 +58,6 @@ class MoveCommands {
   absl::StatusOr<RebalancePlan> PlanOnlyDatabases(const std::vector<uint64_t>& gids);
   absl::Status LogPins(const shard::PinChange& pins);
   absl::Status PrintDryRun(RebalancePlan plan);
-  absl::Status SetBalance(const metapb::SetBalanceRequest& request);
   void WarnOfSplit(bool database0_pinned = false);
   absl::Status CheckNotInterrupted();
   // `version` is that of the catalog before the call that starts the moves; `slots` is their size.

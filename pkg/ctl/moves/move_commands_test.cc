@@ -5,7 +5,6 @@
 #include <gmock/gmock.h>
 #include <grpcpp/grpcpp.h>
 
-#include <atomic>
 #include <deque>
 #include <nlohmann/json.hpp>
 
@@ -39,19 +38,28 @@ class ScriptedMeta final : public metapb::Meta::Service {
     MutexLock lock(mu_);
     return changes_;
   }
-  void RefuseAsWithTls() { unknown_call_ = grpc::StatusCode::PERMISSION_DENIED; }
-  void KnowPins() { unknown_call_ = grpc::StatusCode::OK; }
 
  private:
-  grpc::Status PlanGroups(grpc::ServerContext*, const metapb::SetGroupsRequest*,
-                          metapb::Plan*) override {
-    return {unknown_call_, "unknown method"};
+  // Plans by the number of slots.
+  void Plan(const metapb::SetGroupsRequest& request, metapb::Plan* reply) {
+    MutexLock lock(mu_);
+    const RebalancePlan plan =
+        PlanFor(listed_, {request.gids().begin(), request.gids().end()}).value();
+    for (const shard::PlannedMove& move : plan.moves) {
+      metapb::Plan::Step& step = *reply->add_steps();
+      step.set_from(move.from);
+      step.set_to(move.to);
+      step.mutable_slots()->Assign(move.slots.begin(), move.slots.end());
+    }
+  }
+  grpc::Status PlanGroups(grpc::ServerContext*, const metapb::SetGroupsRequest* request,
+                          metapb::Plan* reply) override {
+    Plan(*request, reply);
+    return grpc::Status::OK;
   }
   grpc::Status SetBalance(grpc::ServerContext*, const metapb::SetBalanceRequest* request,
                           metapb::SetBalanceReply*) override {
-    if (unknown_call_ == grpc::StatusCode::OK)
-      return Note(fmt::format("pin {}", request->pin_size()));
-    return {unknown_call_, "unknown method"};
+    return Note(fmt::format("pin {}", request->pin_size()));
   }
   grpc::Status Query(grpc::ServerContext*, const metapb::QueryRequest*,
                      metapb::QueryReply*) override {
@@ -63,6 +71,7 @@ class ScriptedMeta final : public metapb::Meta::Service {
     const Listing listing = listings_.front();
     if (listings_.size() > 1) listings_.pop_front();
     if (listing.ok()) *reply = *listing;
+    listed_ = reply->catalog();
     return {static_cast<grpc::StatusCode>(listing.status().code()),
             std::string(listing.status().message())};
   }
@@ -84,7 +93,8 @@ class ScriptedMeta final : public metapb::Meta::Service {
     return Note(fmt::format("move {} to {}", request->slots_size(), request->gid()));
   }
   grpc::Status SetGroups(grpc::ServerContext*, const metapb::SetGroupsRequest* request,
-                         metapb::SetGroupsReply*) override {
+                         metapb::SetGroupsReply* reply) override {
+    Plan(*request, reply->mutable_plan());
     return Note(fmt::format("groups {}", fmt::join(request->gids(), ",")));
   }
   grpc::Status CancelMoves(grpc::ServerContext*, const metapb::CancelMovesRequest* request,
@@ -98,9 +108,9 @@ class ScriptedMeta final : public metapb::Meta::Service {
     return grpc::Status::OK;
   }
 
-  std::atomic<grpc::StatusCode> unknown_call_ = grpc::StatusCode::UNIMPLEMENTED;
   Mutex mu_;
   std::deque<Listing> listings_ ABSL_GUARDED_BY(mu_);
+  catalog::Catalog listed_ ABSL_GUARDED_BY(mu_);  // of the last answer
   std::vector<std::string> changes_ ABSL_GUARDED_BY(mu_);
   std::string address_;
   std::unique_ptr<grpc::Server> server_;
@@ -148,38 +158,16 @@ TEST_F(MoveCommandsTest, NoWaitReturnsAtOnce) {
 
 TEST_F(MoveCommandsTest, OnlyDatabasesLogsThePinsBeforeThePlanButNotInADryRun) {
   meta_.Script({TwoGroups(1024)});
-  meta_.KnowPins();
   EXPECT_EQ(Commands({.dry_run = true, .only_databases = true}).Rebalance({}), absl::OkStatus());
   EXPECT_THAT(terminal_.out, HasSubstr("1 slot (64), with database 1"));
   EXPECT_EQ(Commands({.no_wait = true, .only_databases = true}).Rebalance({}), absl::OkStatus());
   EXPECT_THAT(meta_.changes(), ElementsAre("pin 1023", "groups 1,2"));
 }
 
-TEST_F(MoveCommandsTest, OnlyDatabasesChangesNothingIfMetaHasNoPins) {
+TEST_F(MoveCommandsTest, APinFollowsItsMove) {
   meta_.Script({TwoGroups(1024)});
-  EXPECT_THAT(Commands({.only_databases = true}).Rebalance({}).ToString(), HasSubstr("0.8.0"));
-  EXPECT_THAT(meta_.changes(), ElementsAre());
-}
-
-TEST_F(MoveCommandsTest, AnOlderMetaStillAssignsSlots) {
-  meta_.Script({absl::UnimplementedError("")});
-  EXPECT_EQ(Commands().Move(1, "0-1023"), absl::OkStatus());
-  EXPECT_THAT(Commands().List().ToString(), HasSubstr("upgrade all servers first"));
-}
-
-TEST_F(MoveCommandsTest, AnOlderMetaNeitherPinsNorBalances) {
-  meta_.Script({TwoGroups(1024)});
-  EXPECT_THAT(Commands({.pin = true}).Move(2, "7").ToString(), HasSubstr("need release 0.8.0"));
-  EXPECT_THAT(Commands().SwitchBalance(true).ToString(), HasSubstr("need release 0.8.0"));
-  EXPECT_THAT(Commands().ShowBalance().ToString(), HasSubstr("need release 0.8.0"));
-  EXPECT_THAT(meta_.changes(), ElementsAre());
-}
-
-TEST_F(MoveCommandsTest, AnOlderMetaWithTlsIsRecognized) {
-  meta_.Script({TwoGroups(1024)});
-  meta_.RefuseAsWithTls();
-  EXPECT_THAT(Commands().SwitchBalance(true).ToString(), HasSubstr("need release 0.8.0"));
-  EXPECT_EQ(Commands({.dry_run = true}).Rebalance({}), absl::OkStatus());
+  EXPECT_EQ(Commands({.no_wait = true, .pin = true}).Move(2, "7"), absl::OkStatus());
+  EXPECT_THAT(meta_.changes(), ElementsAre("move 1 to 2", "pin 1"));
 }
 
 TEST_F(MoveCommandsTest, APlanByWeightEndsAtItsGoalAndNotAtEvenCounts) {

@@ -80,9 +80,8 @@ std::string QuotedPrefixes(const google::protobuf::RepeatedPtrField<std::string>
   return fmt::format("\"{}\"", fmt::join(PrintablePrefixes(prefixes), "\", \""));
 }
 
-bool FailsAcrossGroups(const metapb::CrossSlotCount& count,
-                       const metapb::ListCrossSlotReply& reply) {
-  return count.atomic() && (count.needs_one_group() || !reply.runs_rounds());
+bool FailsAcrossGroups(const metapb::CrossSlotCount& count) {
+  return count.atomic() && count.needs_one_group();
 }
 
 std::string CrossSlotTable(const metapb::ListCrossSlotReply& reply) {
@@ -90,7 +89,7 @@ std::string CrossSlotTable(const metapb::ListCrossSlotReply& reply) {
   std::string text = fmt::format(kRow, "COMMAND", "COUNT", "ACROSS GROUPS", "KEYS BEGIN WITH");
   bool some_fail = false, some_overlap = false;
   for (const metapb::CrossSlotCount& count : reply.counts()) {
-    const bool fails = FailsAcrossGroups(count, reply);
+    const bool fails = FailsAcrossGroups(count);
     const bool overlaps = shard::IsPipelineRow(count.command());
     some_fail = some_fail || fails;
     some_overlap = some_overlap || overlaps;
@@ -98,14 +97,10 @@ std::string CrossSlotTable(const metapb::ListCrossSlotReply& reply) {
     text += fmt::format(kRow, Printable(count.command()), count.count(),
                         fails ? "fails" : otherwise, QuotedPrefixes(count.examples()));
   }
-  if (some_fail && reply.runs_rounds()) {
+  if (some_fail) {
     text +=
         "The failing commands act on a whole database or on all groups. Call them outside "
         "transactions and scripts. SWAPDB needs both databases in one group.\n";
-  } else if (some_fail) {
-    text +=
-        "A server or proxy runs a release before 0.6.0, or has not reported. Finish the upgrade, "
-        "or give the keys a hash tag, as in {user:7}:cart.\n";
   }
   if (some_overlap) {
     text +=
@@ -254,9 +249,7 @@ std::string CrossSlotText(const metapb::ListCrossSlotReply& reply, bool database
                        reply.counts().empty() ? " none" : "");
   }
   if (!reply.counts().empty()) text += CrossSlotTable(reply);
-  if (reply.runs_rounds() && reply.many_atomic() && !database0_pinned) {
-    text += ManyAtomicWarning(reply);
-  }
+  if (reply.many_atomic() && !database0_pinned) text += ManyAtomicWarning(reply);
   if (!reply.complete()) text += kCountsIncomplete;
   return text;
 }
@@ -266,7 +259,7 @@ nlohmann::json CrossSlotJson(const metapb::ListCrossSlotReply& reply) {
   for (const metapb::CrossSlotCount& count : reply.counts()) {
     counts.push_back({{"command", count.command()},
                       {"atomic", count.atomic()},
-                      {"fails", FailsAcrossGroups(count, reply)},
+                      {"fails", FailsAcrossGroups(count)},
                       {"may_reorder", shard::IsPipelineRow(count.command())},
                       {"count", count.count()},
                       {"examples", PrintablePrefixes(count.examples())}});
@@ -297,9 +290,6 @@ std::string RoundsText(const metapb::ListCrossSlotReply& reply) {
         "{user:7}:cart, need no cross-shard transaction.\n";
   } else if (reply.round_commands() > 0) {
     text += "None of them ran in the last four minutes.\n";
-  }
-  if (!reply.runs_rounds()) {
-    text += "A server or proxy runs a release before 0.6.0, or has not reported.\n";
   }
   if (!reply.complete()) text += kCountsIncomplete;
   return text;

@@ -53,6 +53,7 @@ TEST(MoveFormat, KeysInTheCheckStayText) {
   metapb::CrossSlotCount& count = *reply.add_counts();
   count.set_command("exec");
   count.set_atomic(true);
+  count.set_needs_one_group(true);
   count.set_count(7);
   count.add_examples("cart:");
   count.add_examples("\x1b[2J\xff");
@@ -76,15 +77,12 @@ TEST(MoveFormat, PipelinesMayReorderAndDoNotFail) {
   EXPECT_EQ(CrossSlotJson(reply)["counts"][0]["fails"], false);
 }
 
-TEST(MoveFormat, WithRoundsOnlyCommandsThatNeedOneGroupFail) {
+TEST(MoveFormat, OnlyCommandsThatNeedOneGroupFail) {
   metapb::ListCrossSlotReply reply;
   metapb::CrossSlotCount& count = *reply.add_counts();
   count.set_atomic(true);
   reply.set_atomic_percent(40);
   reply.set_many_atomic(true);
-  EXPECT_THAT(CrossSlotText(reply), HasSubstr("Finish the upgrade"));
-  EXPECT_EQ(CrossSlotJson(reply)["counts"][0]["fails"], true);
-  reply.set_runs_rounds(true);
   EXPECT_THAT(CrossSlotText(reply), HasSubstr("0  is slower"));
   EXPECT_THAT(CrossSlotText(reply), HasSubstr("Warning: up to 40 % of all commands"));
   for (const char* way_out : {"--only-databases", "hash tag", "databases 1 to 15"}) {
@@ -104,7 +102,6 @@ TEST(MoveFormat, RoundsShowTheirPatternsAsText) {
   reply.set_proxies(1);
   reply.set_period_ms(3'900'000);
   reply.set_complete(true);
-  reply.set_runs_rounds(true);
   reply.set_commands(90);
   reply.set_round_commands(8);
   metapb::RoundPattern& pattern = *reply.add_patterns();

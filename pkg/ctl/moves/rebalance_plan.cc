@@ -73,7 +73,7 @@ absl::Status CheckDatabasesReported(const metapb::ListWeightsReply& weights) {
     if (gid == 0 || known) continue;
     return absl::UnavailableError(
         fmt::format("group {} has not reported which databases have keys: check that it has a "
-                    "leader of release 0.8.0 or later; nothing was changed",
+                    "leader; nothing was changed",
                     gid));
   }
   return absl::OkStatus();
@@ -184,15 +184,11 @@ absl::StatusOr<RebalancePlan> PlanForOnlyDatabases(const metapb::ListWeightsRepl
   return plan;
 }
 
-void AdoptPlan(const metapb::Plan* weighed, RebalancePlan& plan) {
-  if (weighed == nullptr) {
-    plan.weighed.set_note("the plan counts slots, because meta runs a release before 0.8.0");
-    return;
-  }
-  plan.weighed = *weighed;
+void AdoptPlan(const metapb::Plan& weighed, RebalancePlan& plan) {
+  plan.weighed = weighed;
   plan.moves.clear();
   plan.slots = 0;
-  for (const metapb::Plan::Step& step : weighed->steps()) {
+  for (const metapb::Plan::Step& step : weighed.steps()) {
     plan.moves.push_back({.from = step.from(),
                           .to = step.to(),
                           .slots = {step.slots().begin(), step.slots().end()}});

@@ -49,8 +49,7 @@ absl::StatusOr<RebalancePlan> PlanFor(const catalog::Catalog& catalog, std::vect
 absl::StatusOr<RebalancePlan> PlanForOnlyDatabases(const metapb::ListWeightsReply& weights,
                                                    std::vector<uint64_t> gids);
 
-// Replaces the moves with those that meta has planned: only meta knows the weights. nullptr: it
-// runs an older release, which counts slots as PlanFor does.
-void AdoptPlan(const metapb::Plan* weighed, RebalancePlan& plan);
+// Replaces the moves with those that meta has planned: only meta knows the weights.
+void AdoptPlan(const metapb::Plan& weighed, RebalancePlan& plan);
 
 }  // namespace kdb::ctl

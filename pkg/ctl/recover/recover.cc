@@ -152,17 +152,6 @@ class MetaRecovery {
     for (const NewMetaServer& server : servers) {
       (server.identity.cluster_id().empty() ? empty : born).push_back(server.address);
     }
-    // An older release would take the certificate, and serve an empty catalog. A call without a
-    // catalog changes nothing, and only such a release answers UNIMPLEMENTED.
-    for (const std::string& address : empty) {
-      std::string hint;
-      recoverypb::RecoverReply reply;
-      absl::Status probe = Repeat([&] { return CallRecover(address, {}, &reply, &hint); });
-      if (absl::IsInvalidArgument(probe)) continue;
-      if (!absl::IsUnimplemented(probe)) return probe;
-      return absl::FailedPreconditionError(fmt::format(
-          "the server at {} runs an older release: upgrade it; nothing was changed", address));
-    }
     // If a server has another certificate, the empty ones stay empty.
     for (const auto& reply : admin_.AcceptBirth(born, birth, options_.timeout)) {
       if (reply.ok()) continue;

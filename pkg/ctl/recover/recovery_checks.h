@@ -26,7 +26,8 @@ absl::StatusOr<std::set<uint64_t>> GroupsToAbandon(const catalog::Catalog& cache
                                                    const std::vector<uint64_t>& listed,
                                                    std::span<const rescue::Answer> answers);
 
-// FAILED_PRECONDITION: the cluster is finalized, and the new meta server at `address` is older.
+// FAILED_PRECONDITION: the new meta server at `address` is below the floor, or the catalog needs a
+// newer release.
 absl::Status CheckMetaRelease(const catalog::Catalog& cached, const std::string& address,
                               const shardpb::StatusReply& status);
 

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "pkg/ctl/recover/recovery_plan.h"
+#include "pkg/shard/feature_versions.h"
 
 namespace kdb::ctl {
 namespace {
@@ -145,15 +146,26 @@ TEST_F(GroupsToAbandonTest, TheGroupMustHaveJoined) {
   EXPECT_TRUE(absl::IsNotFound(Listing({9}).status()));
 }
 
-TEST_F(RecoveryChecksTest, OnlyAFinalizedClusterRefusesAnOlderMetaServer) {
+TEST_F(RecoveryChecksTest, OnlyAFinalizedClusterRefusesAMetaServerOfThePreviousRelease) {
   shardpb::StatusReply status;
-  cached_.set_apply_level(6);
+  status.set_known_apply_level(shard::kFloor.meta);
+  cached_.set_apply_level(shard::kFloor.meta);
   EXPECT_TRUE(CheckMetaRelease(cached_, "m1:1", status).ok());
-  cached_.set_apply_level(7);
+  cached_.set_apply_level(shard::kFinalized.meta);
   EXPECT_THAT(CheckMetaRelease(cached_, "m1:1", status).ToString(),
               ::testing::HasSubstr("m1:1 runs an older release"));
-  status.set_known_apply_level(7);
+  status.set_known_apply_level(shard::kFinalized.meta);
   EXPECT_TRUE(CheckMetaRelease(cached_, "m1:1", status).ok());
+}
+
+TEST_F(RecoveryChecksTest, TheCatalogMayBeBelowTheFloorButNotTheNewMetaServers) {
+  shardpb::StatusReply status;
+  status.set_known_apply_level(shard::kFloor.meta);
+  cached_.set_apply_level(shard::kFloor.meta - 1);
+  EXPECT_TRUE(CheckMetaRelease(cached_, "m1:1", status).ok());
+  status.set_known_apply_level(shard::kFloor.meta - 1);
+  EXPECT_THAT(CheckMetaRelease(cached_, "m1:1", status).ToString(),
+              ::testing::HasSubstr("needs release 0.10.0 or later"));
 }
 
 }  // namespace

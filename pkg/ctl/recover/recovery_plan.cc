@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "pkg/base/status.h"
-#include "pkg/shard/cluster_role.h"
+#include "pkg/shard/feature_versions.h"
 #include "pkg/shard/goal.h"
 #include "pkg/shard/rescues.h"
 #include "pkg/shard/slot_table.h"
@@ -210,7 +210,7 @@ void RecoverDemotion(const FactsByGroup& groups, uint64_t new_index, catalog::Ca
   if (closed_for > std::max(catalog.demotion().index(), catalog.reopened())) {
     catalog.clear_demotion();
     catalog.mutable_demotion()->set_index(closed_for);
-    catalog.set_apply_level(std::max(catalog.apply_level(), shard::kRoleLevel));
+    catalog.set_apply_level(std::max(catalog.apply_level(), shard::kFloor.meta));
   }
   if (!catalog.has_demotion()) return;
   catalog.set_plan_due(false);

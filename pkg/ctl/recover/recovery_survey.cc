@@ -8,7 +8,6 @@
 #include "pkg/base/damage.h"
 #include "pkg/base/status.h"
 #include "pkg/rpc/ask_leader.h"
-#include "pkg/rpc/lacks_call.h"
 #include "pkg/shard/rescues.h"
 
 namespace kdb::ctl {
@@ -132,9 +131,6 @@ absl::Status RecoverySurvey::Inspect(uint64_t gid, bool lost, std::vector<std::s
     if (replies[i].ok()) {
       answers_.push_back({addresses[i], *replies[i]});
       for (const auto& member : replies[i]->members()) members->push_back(member.address());
-    } else if (lost && rpc::LacksCall(replies[i].status())) {
-      return absl::FailedPreconditionError(fmt::format(
-          "the server at {} runs an older release: upgrade it; nothing was changed", addresses[i]));
     } else if (lost) {
       // It has answered before, so it may be part of a majority.
       return WithContext(fmt::format("group {}", gid), replies[i].status());
@@ -177,11 +173,6 @@ absl::Status RecoverySurvey::Mark(const std::string& address, uint64_t gid,
   backuppb::MarkReply reply;
   rpc::CallContext context(calls_, kCallTimeout);
   const grpc::Status status = sources_.To(address)->stub->Mark(&context, request, &reply);
-  if (status.error_code() == grpc::StatusCode::UNIMPLEMENTED) {
-    return absl::FailedPreconditionError(fmt::format(
-        "the leader at {} runs an older release, which cannot list its slot records: upgrade it",
-        address));
-  }
   *leader_hint = rpc::LeaderHint(context);
   *mark = reply.mark();
   return rpc::FromServer(address, status);

@@ -35,7 +35,6 @@ class RecoverySurvey {
 
   const catalog::Catalog& catalog() const { return catalog_; }
   const FactsByGroup& groups() const { return groups_; }
-  // Lacks the members of older releases.
   const std::vector<rescue::Answer>& answers() const { return answers_; }
   // The addresses at which a member of a group has answered, by group.
   const std::map<uint64_t, std::set<std::string>>& servers() const { return servers_; }

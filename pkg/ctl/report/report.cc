@@ -143,7 +143,7 @@ class ReportCollector {
     std::replace(folder.begin(), folder.end(), ':', '_');  // Windows cannot unpack colons
     Add(folder + "/metrics.txt", metrics->body);
     if (const std::string settings = SettingsIn(metrics->body); settings.empty()) {
-      Note(admin, absl::NotFoundError("its release does not export its settings"));
+      Note(admin, absl::NotFoundError("it exports no settings"));
     } else {
       Add(folder + "/settings.yaml", settings);
     }

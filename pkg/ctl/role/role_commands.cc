@@ -42,9 +42,7 @@ absl::StatusOr<catalog::Catalog> TakeRoleStep(rpc::MetaClient& meta, const catal
     return WithContext("the outcome is not known; repeat the command, or see kdbctl status",
                        catalog.status());
   }
-  if (!absl::IsUnimplemented(catalog.status())) return catalog;
-  return absl::FailedPreconditionError(
-      "meta's leader runs a release without standbys: upgrade the cluster; nothing was changed");
+  return catalog;
 }
 
 std::string DemotedText(const catalog::Catalog& catalog) {

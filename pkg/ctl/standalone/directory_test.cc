@@ -174,14 +174,14 @@ TEST_F(StandaloneDirTest, ForgetsAPortThatIsTooHigh) {
 
 TEST_F(StandaloneDirTest, OpensInThePreviousReleaseUntilTheUpgradeIsFinalized) {
   RunOnce("0.7.0");
-  ASSERT_TRUE(StandaloneDir::Claim(fs_, "d", "0.10.0")->MarkFormed(shard::kRelease08.meta).ok());
-  EXPECT_EQ(Refusal("d", "0.8.0"), "OK");
-  EXPECT_THAT(Refusal("d", "0.7.0"), HasSubstr("run 0.8.0 or newer"));
-  ASSERT_TRUE(StandaloneDir::Claim(fs_, "d", "0.10.0")->MarkFormed(shard::kRelease09.meta).ok());
-  EXPECT_EQ(Refusal("d", "0.9.0"), "OK");
-  EXPECT_THAT(Refusal("d", "0.8.0"), HasSubstr("run 0.9.0 or newer"));
-  ASSERT_TRUE(StandaloneDir::Claim(fs_, "d", "0.10.0")->MarkFormed(shard::kFinalized.meta).ok());
-  EXPECT_THAT(Refusal("d", "0.9.0"), HasSubstr("run 0.10.0 or newer"));
+  // The catalog may not show the raise to the floor yet.
+  for (const uint32_t version : {shard::kFloor.meta - 1, shard::kFloor.meta}) {
+    ASSERT_TRUE(StandaloneDir::Claim(fs_, "d", "0.11.0")->MarkFormed(version).ok());
+    EXPECT_EQ(Refusal("d", "0.10.0"), "OK");
+    EXPECT_THAT(Refusal("d", "0.9.0"), HasSubstr("run 0.10.0 or newer"));
+  }
+  ASSERT_TRUE(StandaloneDir::Claim(fs_, "d", "0.11.0")->MarkFormed(shard::kFinalized.meta).ok());
+  EXPECT_THAT(Refusal("d", "0.10.0"), HasSubstr("run 0.11.0 or newer"));
 }
 
 TEST_F(StandaloneDirTest, NamesDamage) {

@@ -13,7 +13,6 @@
 #include "pkg/base/status.h"
 #include "pkg/ctl/demo/probe.h"
 #include "pkg/shard/database_limit.h"
-#include "pkg/shard/feature_versions.h"
 #include "pkg/shard/slot.h"
 
 namespace kdb::ctl {
@@ -138,7 +137,6 @@ absl::StatusOr<limitspb::SetReply> Formation::SetLimit(const limitspb::Change& c
     KDB_ASSIGN_OR_RETURN(const metapb::QueryReply meta, meta_.Query(kFormationCall));
     reply = limits_.Set(meta.catalog(), change, kSetLimitCall);
     const bool gives_up =
-        (absl::IsUnimplemented(reply.status()) && meta_level_ < shard::kRelease09.meta) ||
         absl::IsResourceExhausted(reply.status()) || std::chrono::steady_clock::now() >= deadline;
     return gives_up ? absl::OkStatus() : reply.status();
   }));

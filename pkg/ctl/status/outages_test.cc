@@ -172,8 +172,6 @@ TEST_F(OutagesTest, ClocksDifferOnlyBeyondTheTimeThatTheAnswersTook) {
   EXPECT_THAT(Text(), HasSubstr("the clock of group 2 is 4 s ahead of group 1"));
   survey_.span = std::chrono::seconds(2);
   EXPECT_THAT(Kinds(), IsEmpty());
-  Leader(2).clear_wall_time_ms();  // an older release
-  EXPECT_THAT(Kinds(), IsEmpty());
 }
 
 TEST_F(OutagesTest, AMigrationIsAnOutageOnlyWhileItWaitsWithFrozenSlots) {

@@ -71,11 +71,10 @@ catalog::Catalog WithLeadersOnly(const ClusterSurvey& survey) {
   return catalog;
 }
 
-// An older release has no such quota, or the slot is locked or migrating. FindOutages learns of
-// lasting locks and migrations from the members.
+// Database 0 has no quota here, or the slot is locked or migrating. FindOutages learns of lasting
+// locks and migrations from the members.
 bool SaysNothingOfQuota(const absl::Status& status) {
-  return absl::IsUnimplemented(status) || absl::IsInvalidArgument(status) ||
-         absl::IsUnavailable(status);
+  return absl::IsInvalidArgument(status) || absl::IsUnavailable(status);
 }
 
 void SurveyQuotas(ClusterSurvey& survey, const tls::Policy& tls) {

@@ -20,24 +20,6 @@ namespace {
 
 constexpr std::chrono::milliseconds kRefreshTimeout{2000};  // Ctrl-C may take this long
 
-absl::StatusOr<metapb::ListWeightsReply> WeightsOrTotals(rpc::MetaClient& meta,
-                                                         std::chrono::milliseconds timeout) {
-  auto weights = meta.ListWeights(/*slot_stats=*/false, timeout);
-  // With TLS, an older server denies the calls that it does not know.
-  if (!absl::IsUnimplemented(weights.status()) && !absl::IsPermissionDenied(weights.status()))
-    return weights;
-  const absl::StatusOr<metapb::ListMovesReply> moves = meta.ListMoves(timeout);
-  if (absl::IsUnimplemented(moves.status())) {
-    return absl::UnimplementedError(
-        "the meta servers run a release that keeps no sizes: upgrade them, or use kdbctl status");
-  }
-  KDB_RETURN_IF_ERROR(moves.status());
-  metapb::ListWeightsReply totals;
-  *totals.mutable_catalog() = moves->catalog();
-  *totals.mutable_groups() = moves->groups();
-  return totals;
-}
-
 // Draws over the last frame, without wrapping lines. A low screen gets fewer slots and keys.
 std::string TopFrame(const std::string& title, const metapb::ListWeightsReply& reply, size_t rows,
                      size_t height) {
@@ -79,7 +61,7 @@ absl::Status RunTop(const ClusterOptions& options, const TopArgs& args, Terminal
   rpc::MetaClient meta(options.ForMeta(), Random(SystemSeed()));
   std::chrono::milliseconds timeout = options.timeout;
   const auto source = [&] {
-    auto reply = WeightsOrTotals(meta, std::exchange(timeout, kRefreshTimeout));
+    auto reply = meta.ListWeights(/*slot_stats=*/false, std::exchange(timeout, kRefreshTimeout));
     if (reply.ok()) meta.Learn(rpc::MetaServersOf(reply->catalog()));
     return reply;
   };

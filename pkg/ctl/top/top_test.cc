@@ -66,13 +66,12 @@ TEST(TopTest, JsonHasNullsAndNotesForMissingFigures) {
   reply.mutable_groups(0)->clear_weight();
   reply.mutable_groups(0)->set_keys(7);
   reply.mutable_groups(0)->set_age_ms(9000);
-  reply.set_older_proxies(1);
   nlohmann::json json = nlohmann::json::parse(TopJson(reply, 10));
   EXPECT_EQ(json["groups"][0]["keys"].dump(), "7");
   EXPECT_TRUE(json["groups"][0].at("load_us").is_null() && json["groups"][1].at("keys").is_null());
   EXPECT_TRUE(json["hot_keys"][0].contains("key_base64"));
-  for (const char* note : {"1 last reported 9 s ago", "1 shows only totals", "2 has not reported",
-                           "proxies with an older"}) {
+  for (const char* note :
+       {"1 last reported 9 s ago", "1 shows only totals", "2 has not reported"}) {
     EXPECT_THAT(json["notes"].dump(), HasSubstr(note));
   }
 }

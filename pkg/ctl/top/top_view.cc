@@ -114,7 +114,7 @@ void AddTopGroup(uint64_t gid, const metapb::ListWeightsReply& reply, TopPage& p
   }
   if (!usage->has_weight()) {
     group.figures = {usage->keys(), usage->bytes(), std::nullopt};
-    return note("shows only totals: details need release 0.8.0 on it and on meta");
+    return note("shows only totals: its leader could not measure the details");
   }
   group.figures.Add(usage->weight().total());
   group.measured_ms = usage->weight().measured_ms();
@@ -140,10 +140,6 @@ TopPage TopPageOf(const metapb::ListWeightsReply& reply, size_t rows) {
   page.slots.resize(std::min(page.slots.size(), rows));
   page.keys.assign(reply.hot_keys().begin(), reply.hot_keys().end());
   page.keys.resize(std::min(page.keys.size(), rows));
-  if (reply.older_proxies() > 0) {
-    page.notes.push_back(fmt::format("hot keys leave out the proxies with an older release: {}",
-                                     reply.older_proxies()));
-  }
   return page;
 }
 
