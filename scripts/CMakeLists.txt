@@ -5,6 +5,8 @@ add_test(NAME scripts.private_names COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CUR
 set_tests_properties(scripts.private_names PROPERTIES LABELS unit TIMEOUT ${KDB_TEST_SECONDS})
 add_test(NAME scripts.command_names COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/checks/command_names.py ${CMAKE_SOURCE_DIR})
 set_tests_properties(scripts.command_names PROPERTIES LABELS unit TIMEOUT ${KDB_TEST_SECONDS})
+add_test(NAME scripts.feature_floor COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/checks/feature_floor.py ${CMAKE_SOURCE_DIR})
+set_tests_properties(scripts.feature_floor PROPERTIES LABELS unit TIMEOUT ${KDB_TEST_SECONDS})
 add_test(NAME scripts.metrics COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/docs/metrics.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(scripts.metrics PROPERTIES LABELS unit TIMEOUT ${KDB_TEST_SECONDS})
@@ -14,7 +16,7 @@ set_tests_properties(scripts.dashboards PROPERTIES LABELS unit TIMEOUT ${KDB_TES
 add_test(NAME scripts.alerts COMMAND ${CMAKE_COMMAND} -E env promtool test rules ${CMAKE_SOURCE_DIR}/charts/testdata/alerts_test.yaml
          ${CMAKE_SOURCE_DIR}/charts/testdata/alerts_days_test.yaml)
 set_tests_properties(scripts.alerts PROPERTIES LABELS unit TIMEOUT ${KDB_TEST_SECONDS})
-foreach(path checks/checks checks/command_names checks/layering checks/private_names checks/test_limits
+foreach(path checks/checks checks/command_names checks/feature_floor checks/layering checks/private_names checks/test_limits
              docs/dashboard_values docs/dashboards docs/docs_site docs/links docs/manual docs/metrics)
   get_filename_component(script ${path} NAME)
   add_test(NAME scripts.${script}_test COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/${path}_test.py)
@@ -25,7 +27,7 @@ set_tests_properties(scripts.links PROPERTIES LABELS unit TIMEOUT ${KDB_TEST_SEC
 # The manual is also installed, without most of the sources.
 add_test(NAME scripts.installed_links
          COMMAND sh -c "rm -rf manual && '${CMAKE_COMMAND}' --install '${CMAKE_BINARY_DIR}' --component manual --prefix manual >manual.log \
-                        && '${Python3_EXECUTABLE}' '${CMAKE_CURRENT_SOURCE_DIR}/docs/links.py' manual/share/doc/eraftkdb README.md docs")
+                        && '${Python3_EXECUTABLE}' '${CMAKE_CURRENT_SOURCE_DIR}/docs/links.py' manual/share/doc/eraftkdb README.md CHANGELOG.md docs")
 set_tests_properties(scripts.installed_links PROPERTIES LABELS unit TIMEOUT ${KDB_TEST_SECONDS})
 add_test(NAME scripts.manual
          COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/docs/manual.py ${CMAKE_SOURCE_DIR} $<TARGET_FILE_DIR:kdbctl>)

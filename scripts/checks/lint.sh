@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# lint.sh BUILD [JOBS]: clang-format, shellcheck, pyflakes, the layering table and clang-tidy. Prints what is wrong; changes nothing.
+# lint.sh BUILD [JOBS]: clang-format, shellcheck, pyflakes, the layering table, the feature floor and clang-tidy. Prints what is wrong; changes nothing.
 # BUILD was configured with preset lint and has the generated sources and tidy_scope. clang-tidy comes last: it takes the longest.
 #
 # SINCE=REVISION checks only files that changed after it, and these by mypy, gofmt and go vet, too. clang-tidy then runs in its
@@ -102,6 +102,7 @@ check clang-format clang-format-14 --dry-run -Werror -- "${sources[@]}"
 check shellcheck shellcheck --external-sources -- "${shells[@]}"
 check pyflakes pyflakes3 -- "${pythons[@]}"
 check layering python3 scripts/checks/layering.py -- .
+check "feature floor" python3 -B scripts/checks/feature_floor.py -- .
 tidy=(python3 -B scripts/checks/tidy.py -j "$jobs" --seconds "${LINT_SECONDS:-0}")
 case ${TIDY:-${since:+fast}} in
   fast) tidy+=(--fast) ;;
