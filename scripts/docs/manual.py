@@ -3,6 +3,7 @@
 
 Generated: the settings and the CLI from --help, the resources' fields from manifests/crd, the commands from pkg/redis.
 Checked too: the metrics that pages name, the operator's reasons, and the packages in pkg/README.md.
+Only docs/compatibility.md and the changelog may name a release or a feature version below the floor.
 """
 
 import argparse
@@ -21,6 +22,10 @@ TOOLS = ("kdbctl", "kdb-backup")
 # A row of the table of default sizes in docs/configuration.md.
 BY_MEMORY = re.compile(r"^\| `([a-z-]+)` \| \d+ %", re.MULTILINE)
 REASON = re.compile(r'\b(?:Wait|Deferred|Retry|Fail)\(\s*"(\w+)"|\bProblem\{\s*"(\w+)"')
+FLOOR = re.compile(r'\bkFloor\{\.meta = \d+, \.groups = (\d+), \.release = "([\d.]+)"')
+# Other projects' versions, and addresses, do not begin with a lone 0.
+RELEASE = re.compile(r"(?<![\d.])0\.\d+\.\d+(?!\.?\d)")
+FEATURE_VERSION = re.compile(r"(?i)\b((?:below|before) )?(?:feature version|apply level)s? (\d+)")
 # A row begins with its family, or with a function of its file that names the family.
 COMMAND = re.compile(r'(?:\bk(\w+)\s*\.(?:Read|Write|Other)|^ {4}[A-Z][\w<>]+)\(\s*(?:"([a-z_.-]+)(?:\|([a-z-]+))?")?', re.MULTILINE)
 # The families of pkg/redis/table/row.h, in the order of the manual.
@@ -120,6 +125,21 @@ def check_reasons(page: str, sources: str) -> list[str]:
             + [f"docs/kubernetes-reference.md: there is no reason {name}" for name in sorted(told - literals)])
 
 
+def check_floor(page: str, header: str) -> list[str]:
+    """Finds the releases and feature versions below the floor. `header` is pkg/shard/feature_versions.h."""
+    floor = FLOOR.search(header)
+    if not floor:
+        raise ValueError("cannot read kFloor in pkg/shard/feature_versions.h")
+
+    def numbers(release: str) -> list[int]:
+        return [int(number) for number in release.split(".")]
+
+    text = re.sub(r"\]\([^)]*\)", "", page)  # the text of a link goes on after its target
+    old = [release for release in RELEASE.findall(text) if numbers(release) < numbers(floor[2])]
+    old += [found[0] for found in FEATURE_VERSION.finditer(text) if int(found[2]) - bool(found[1]) < int(floor[1])]
+    return [f'"{words}" is below the floor: delete it, or move it to docs/compatibility.md' for words in old]
+
+
 def first_table(page: str) -> list[list[str]]:
     """The cells of each row below the heading."""
     rows = page.partition("\n\n|")[2].partition("\n\n")[0].splitlines()[2:]
@@ -160,6 +180,10 @@ def main() -> int:
     listing = "\n".join(metrics.registered(root)[0])
     for page in sorted((root / "docs").glob("*.md")):
         errors += [f"docs/{page.name}: {error}" for error in check_metrics(page.read_text(), listing)]
+    header = (root / "pkg/shard/feature_versions.h").read_text()
+    for page in (root / "README.md", root / "SECURITY.md", *sorted((root / "docs").glob("*.md"))):
+        if page.name != "compatibility.md":
+            errors += [f"{page.relative_to(root)}: {error}" for error in check_floor(page.read_text(), header)]
     errors += check_packages(root / "pkg")
     print("\n".join(errors) if errors else "manual: its settings, CLI, fields, commands, metrics, reasons and packages are the product's")
     return 1 if errors else 0

@@ -124,6 +124,23 @@ class ReasonsTest(unittest.TestCase):
                           "docs/kubernetes-reference.md: there is no reason DiskLost"])
 
 
+class FloorTest(unittest.TestCase):
+    HEADER = 'inline constexpr FeatureVersions kFloor{.meta = 8, .groups = 15, .release = "0.10.0"};'
+
+    def test_older_releases_and_feature_versions_are_found(self) -> None:
+        for text in ("Proxies of 0.9.0.", "`v0.3.1-minimal`", "Feature version 14", "[feature version](a.md#b) 13", "apply level 7",
+                     "below feature version 15"):
+            self.assertEqual(len(manual.check_floor(text, self.HEADER)), 1, text)
+
+    def test_the_floor_and_other_numbers_are_allowed(self) -> None:
+        text = "0.10.0, 0.11.0, Redis 7.0.1.2, 10.0.0.2, 0.0.0.0, 0.25 s, feature version 15, below feature version 16"
+        self.assertEqual(manual.check_floor(text, self.HEADER), [])
+
+    def test_a_header_without_the_floor_is_refused(self) -> None:
+        with self.assertRaisesRegex(ValueError, "cannot read kFloor"):
+            manual.check_floor("", "")
+
+
 class ListsTest(unittest.TestCase):
     def test_commands_of_kdbctl(self) -> None:
         usages = {"kdbctl": "Usage: kdbctl COMMAND\n\nInspect:\n  log-level  Show\n\nOptions:\n  --json  As JSON\n",
