@@ -58,8 +58,8 @@ void AddKvSettings(config::Settings& s, server::KvOptions* kv, rocks::Options* r
              "Memory for large requests, and as much again for large replies. Above this limit, "
              "requests wait",
              1 << 20, 1ull << 40);
-  // The server passes for one of an earlier release: e2e/faults/upgrade_test.py.
-  s.Add("max-apply-level", apply_level, "", 0, kv::kApplyLevel);
+  // For tests: the server passes for one of the previous release.
+  s.Add("max-apply-level", apply_level, "", shard::kFloor.groups, kv::kApplyLevel);
 }
 
 }  // namespace kdb

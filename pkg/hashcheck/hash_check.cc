@@ -145,7 +145,6 @@ raft::StateHash HashCheck::Newest() {
 }
 
 void HashCheck::OnPeerHash(raft::NodeId peer, const raft::StateHash& hash) {
-  report_.OnPeerHash(peer, hash);
   MutexLock lock(mu_);
   peers_[peer] = hash;
 }

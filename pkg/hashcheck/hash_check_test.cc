@@ -350,18 +350,9 @@ TEST_F(HashCheckTest, AReportShowsADifferenceAndNoLeaderJudgesIt) {
   ASSERT_TRUE(nodes_[3].check->NewestReport().hash);
   EXPECT_EQ(nodes_[1].check->NewestReport().hash, nodes_[2].check->NewestReport().hash);
   EXPECT_NE(nodes_[1].check->NewestReport().hash, nodes_[3].check->NewestReport().hash);
-  // A leader of release 0.3.0 may log a verdict about it.
+  // A log of release 0.3.0 may have a verdict about it.
   nodes_[3].check->OnHashVerdict({.index = 7, .digest = 1});
   EXPECT_EQ(Damaged(), std::vector<raft::NodeId>());
-}
-
-TEST_F(HashCheckTest, AReportKeepsWhatOlderMembersSendForItsEntry) {
-  HashCheck& check = *nodes_[1].check;
-  check.OnReportPoint(7, nodes_[1].engine->NewSnapshot());
-  check.OnPeerHash(2, {.index = 7, .digest = 70});
-  check.OnPeerHash(2, {.index = 9, .digest = 90});
-  check.OnPeerHash(3, {.index = 5, .digest = 50});
-  EXPECT_THAT(check.NewestReport().peers, ElementsAre(::testing::Pair(2u, 70u)));
 }
 
 TEST_F(HashCheckTest, AReportSaysWhyItHasNoHashAndReportsNoDamage) {

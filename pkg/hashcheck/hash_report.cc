@@ -49,11 +49,6 @@ void HashReport::Step(const std::shared_ptr<Scan>& scan) {
   }
 }
 
-void HashReport::OnPeerHash(raft::NodeId peer, const raft::StateHash& hash) {
-  MutexLock lock(mu_);
-  if (hash.index == result_.index) result_.peers[peer] = hash.digest;
-}
-
 HashReport::Result HashReport::Newest() {
   MutexLock lock(mu_);
   return result_;

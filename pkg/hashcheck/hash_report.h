@@ -3,7 +3,6 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -24,8 +23,6 @@ class HashReport {
     raft::Index index = 0;  // 0: this replica has applied no such entry since its start
     std::optional<uint64_t> hash = {};
     std::string failure = {};
-    // Members of release 0.3.0 treat the entry as a regular check, and send their hash.
-    std::map<raft::NodeId, uint64_t> peers = {};
   };
 
   // `executor`, a background role, outlives it. A rate of 0 means no limit.
@@ -38,7 +35,6 @@ class HashReport {
   void Begin(raft::Index index, std::unique_ptr<storage::Snapshot> snapshot);
   // A snapshot keeps deleted data on the disk, so a replica without room hashes nothing.
   void SetRoom(bool room);
-  void OnPeerHash(raft::NodeId peer, const raft::StateHash& hash);
 
   Result Newest();
 

@@ -59,7 +59,7 @@ struct GroupState {
 
 // Below kDigestLevel, an expiry step goes on with the meter of the last batch, and skips hashes
 // when that passes op-memory. A restart loses the count, so replicas can differ. It stays because
-// members of release 0.3.0 carry a count, too. FORMAT.md says how a leader limits the damage.
+// old logs must replay with their results.
 struct CarriedMeter {
   std::optional<storage::Overlay::Meter> meter;
   size_t op_memory;  // of the newest stamp

@@ -210,10 +210,6 @@ void GroupView::NoteLevel(raft::NodeId id, uint32_t level) {
   if (FindLocked(id) != nullptr) levels_[id] = level;
 }
 
-void GroupView::SetLevelInForce(uint32_t level) {
-  if (level_in_force_.exchange(level) != level) ++version_;
-}
-
 GroupView::Levels GroupView::OtherLevels() const {
   MutexLock lock(mu_);
   Levels levels;

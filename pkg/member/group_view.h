@@ -87,8 +87,7 @@ class GroupView {
   Levels OtherLevels() const;
   // `level` is the newest that the program of member `id` supports.
   void NoteLevel(raft::NodeId id, uint32_t level);
-  void SetLevelInForce(uint32_t level);
-  uint32_t level_in_force() const { return level_in_force_; }
+  void SetLevelInForce(uint32_t level) { level_in_force_ = level; }
   // FAILED_PRECONDITION if member `id` has said that it supports less than the level in force.
   absl::Status CheckSupportsLevel(raft::NodeId id) const;
 

@@ -230,7 +230,7 @@ TEST_F(GroupViewTest, SaysWhyItIsNotReady) {
   EXPECT_TRUE(view_.Ready(status, 5).ok());
   status.leader_commit = 100;  // its own log ends far below
   EXPECT_THAT(MessageOf(view_.Ready(status, 5)), HasSubstr("100 committed entries"));
-  status.leader_commit = 0;  // a leader of an earlier release
+  status.leader_commit = 0;  // not heard yet
   status.commit = 6;
   EXPECT_THAT(MessageOf(view_.Ready(status, 5)), HasSubstr("6 committed entries"));
   status.applied = 1;

@@ -1,21 +1,25 @@
 #include "pkg/member/level_watch.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 
 #include "pkg/base/mutant.h"
+#include "pkg/shard/feature_versions.h"
 
 namespace kdb::member {
 
 uint32_t LevelWatch::level() const { return std::max(parts_.applied(), raised_.load()); }
 
-uint32_t LevelWatch::Reachable(const GroupView::Levels& others) const {
-  return std::min(parts_.known, others.lowest);
+bool LevelWatch::IsBelowFloor() const {
+  if (!at_floor_ && level() >= parts_.floor) at_floor_ = true;
+  return !at_floor_;
 }
 
 uint32_t LevelWatch::Target(const GroupView::Levels& others) const {
-  if (KDB_MUTANT(raise_before_finalization)) return Reachable(others);
-  return std::min(Reachable(others), ceiling_.load());
+  const uint32_t reachable = std::min(parts_.known, others.lowest);
+  return KDB_MUTANT(raise_before_finalization) ? reachable : std::min(reachable, ceiling_.load());
 }
 
 void LevelWatch::RaiseCeiling(uint32_t level) {
@@ -36,11 +40,11 @@ void LevelWatch::StopLeading() {
 void LevelWatch::Look() {
   parts_.group.SetLevelInForce(level());
   const GroupView::Levels others = parts_.group.OtherLevels();
-  const uint32_t target = Target(others);
+  const uint32_t target = others.complete ? Target(others) : parts_.floor;
   bool raise = false, near = false;
   {
     MutexLock lock(mu_);
-    raise = leads_since_ && others.complete && target > level() && !proposed_;
+    raise = leads_since_ && target > level() && !proposed_;
     proposed_ |= raise;
     near = RaiseIsNearLocked();
   }
@@ -61,7 +65,12 @@ void LevelWatch::Raise(uint32_t level) {
     }
     if (!in_force) return;  // whoever leads looks again
     raised_ = std::max(raised_.load(), level);
-    parts_.logger->info("feature version {} is in force: all members support it", level);
+    parts_.logger->info("feature version {} is in force: {}", level,
+                        level > parts_.floor
+                            ? "all members support it"
+                            : fmt::format("any upgrade to {} is finalized, and no earlier release "
+                                          "can open the data",
+                                          shard::kFloor.release));
     // If the ceiling has risen meanwhile, the tasks also wait for the next raise.
     if (Target(parts_.group.OtherLevels()) <= level) RunWaiting();
   });

@@ -1,5 +1,6 @@
 // Raises the apply level of a group (pkg/kv/FORMAT.md) once all members support a newer one,
 // because any other member would halt. The level stops at a ceiling until an upgrade is finalized.
+// The raise to the floor waits for nobody, because CheckHello admits only members that support it.
 #pragma once
 
 #include <atomic>
@@ -30,6 +31,7 @@ class LevelWatch {
     const Clock& clock;
     obs::Logger logger;
     uint32_t known = 0;                 // by this program
+    uint32_t floor = 0;                 // at most `known` and the ceiling
     uint32_t ceiling = UINT32_MAX;      // holds until SetCeiling or RaiseCeiling
     std::function<uint32_t()> applied;  // what this member's state has
     // Logs a raise to `level`. `done` is told, once, whether it is in force. Must not block.
@@ -39,8 +41,8 @@ class LevelWatch {
 
   // In force, as far as this member knows. It never falls.
   uint32_t level() const;
-  // The highest level that this member supports, and all others that it has heard from.
-  uint32_t reachable() const { return Reachable(parts_.group.OtherLevels()); }
+  // Cheap once it has been false.
+  bool IsBelowFloor() const;
 
   void SetCeiling(uint32_t level) { ceiling_ = level; }
   // A higher ceiling stays.
@@ -59,9 +61,7 @@ class LevelWatch {
   void RunBehindRaise(Task task);
 
  private:
-  // What all members know, of those who have said.
-  uint32_t Reachable(const GroupView::Levels& others) const;
-  // The level to raise to.
+  // The level to raise to, unless a member that has not been heard supports less.
   uint32_t Target(const GroupView::Levels& others) const;
   bool RaiseIsNearLocked() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void Raise(uint32_t level);
@@ -70,6 +70,7 @@ class LevelWatch {
   const Parts parts_;
   std::atomic<uint32_t> ceiling_ = parts_.ceiling;
   std::atomic<uint32_t> raised_ = 0;  // by this leader: the state may show it a little later
+  mutable std::atomic<bool> at_floor_ = false;
 
   mutable Mutex mu_;
   std::optional<Clock::Duration> leads_since_ ABSL_GUARDED_BY(mu_);

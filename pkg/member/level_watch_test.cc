@@ -32,7 +32,8 @@ catalog::BirthCertificate Founders() {
 // Member 1 knows level 2; the group is at level 0.
 class LevelWatchTest : public ::testing::Test {
  protected:
-  explicit LevelWatchTest(uint32_t ceiling = UINT32_MAX) : ceiling_(ceiling) {}
+  explicit LevelWatchTest(uint32_t ceiling = UINT32_MAX, uint32_t floor = 0)
+      : ceiling_(ceiling), floor_(floor) {}
 
   void Say(raft::NodeId id, uint32_t level) {
     const std::string n = std::to_string(id);
@@ -46,7 +47,7 @@ class LevelWatchTest : public ::testing::Test {
     levels_.RunBehindRaise([this, n] { used_.push_back(n); });
   }
 
-  const uint32_t ceiling_;
+  const uint32_t ceiling_, floor_;
   HandClock clock_;
   GroupView group_{Founders(), 1, obs::NullLogger()};
   uint32_t applied_ = 0;
@@ -57,6 +58,7 @@ class LevelWatchTest : public ::testing::Test {
                       .clock = clock_,
                       .logger = obs::NullLogger(),
                       .known = 2,
+                      .floor = floor_,
                       .ceiling = ceiling_,
                       .applied = [this] { return applied_; },
                       .propose =
@@ -154,6 +156,34 @@ TEST_F(LevelWatchTest, TheGroupKnowsWhichMemberIsTooOld) {
   EXPECT_THAT(group_.CheckSupportsLevel(2).ToString(),
               ::testing::HasSubstr("only feature version 1, and group 7 has 2"));
   EXPECT_EQ(group_.CheckSupportsLevel(3), absl::OkStatus());
+}
+
+class LevelFloorTest : public LevelWatchTest {
+ protected:
+  LevelFloorTest() : LevelWatchTest(/*ceiling=*/2, /*floor=*/1) {}
+};
+
+TEST_F(LevelFloorTest, OnlyTheRaiseAboveTheFloorWaitsForASilentMember) {
+  Say(2, 2);
+  levels_.Look();
+  EXPECT_THAT(proposed_, IsEmpty());
+  Lead();
+  levels_.Look();
+  EXPECT_THAT(proposed_, ElementsAre(1));
+  EXPECT_TRUE(levels_.IsBelowFloor());
+  Answer(true);
+  EXPECT_FALSE(levels_.IsBelowFloor());
+  levels_.Look();
+  EXPECT_THAT(proposed_, ElementsAre(1));
+  Say(3, 2);
+  levels_.Look();
+  EXPECT_THAT(proposed_, ElementsAre(1, 2));
+}
+
+TEST_F(LevelFloorTest, AFollowerReachesTheFloorByItsState) {
+  EXPECT_TRUE(levels_.IsBelowFloor());
+  applied_ = 1;
+  EXPECT_FALSE(levels_.IsBelowFloor());
 }
 
 class LevelCeilingTest : public LevelWatchTest {

@@ -123,7 +123,7 @@ void FillTls(const tls::Policy& policy, shardpb::TlsStatus* status) {
   for (const auto& ca : context->authorities()) status->add_ca_fingerprints(ca.fingerprint);
 }
 
-// kdbctl takes UNIMPLEMENTED to mean that the server is too old for the call.
+// kdbctl of 0.10.0 takes UNIMPLEMENTED to mean that the server is too old for the call.
 absl::Status NoMemberHere(const absl::Status& why) {
   return absl::IsUnimplemented(why) ? absl::UnavailableError(why.message()) : why;
 }
@@ -299,7 +299,6 @@ grpc::ServerUnaryReactor* MemberAdmin::GetHashReport(grpc::CallbackServerContext
   reply->set_done(report.hash.has_value());
   reply->set_hash(report.hash.value_or(0));
   reply->set_failure(report.failure);
-  for (const auto& [id, hash] : report.peers) (*reply->mutable_peer_hashes())[id] = hash;
   return Answer(context, absl::OkStatus());
 }
 

@@ -91,11 +91,6 @@ void MemberStreams::OnAnswer(const raftnode::Peer& peer, uint64_t run) {
 }
 
 void MemberStreams::OnUnreachable(raft::NodeId peer, const absl::Status& why) {
-  if (!why.ok()) {
-    const uint64_t before = runs_.version();
-    runs_.NoteEnded(peer);
-    if (runs_.version() != before) service_.Reconsider();
-  }
   MutexLock lock(mu_);
   if (reachable_ == nullptr) return;
   if (absl::IsNotFound(why)) group_->NoteRemoved();

@@ -11,6 +11,7 @@
 
 #include "pkg/net/listener.h"
 #include "pkg/net/loop.h"
+#include "pkg/shard/feature_versions.h"
 #include "pkg/testing/idle_raft_node.h"
 
 namespace kdb::member {
@@ -45,8 +46,8 @@ class Member {
   Member(net::Dialer& dialer, const datadir::Identity& identity, std::chrono::hours patience)
       : service_(identity.uuid, obs::StreamLogger(log_), patience),
         group_(*identity.birth, identity.self()->id(), obs::NullLogger()),
-        streams_({.max_silent_looks = 1'000'000}, dialer, SelfOf(identity, 3), service_,
-                 obs::StreamLogger(log_), metrics_) {
+        streams_({.max_silent_looks = 1'000'000}, dialer, SelfOf(identity, shard::kFloor.groups),
+                 service_, obs::StreamLogger(log_), metrics_) {
     group_.OnFencedPeer([this] { ++fenced_peers; });
     group_.Connect(streams_.transport());
   }
@@ -258,7 +259,7 @@ TEST_F(MemberStreamsTest, AMemberTellsTheApplyLevelThatItKnows) {
   run_at_address_ = sender_->service().run();
   SendUntilRises(receiver_->node.delivered);
   EXPECT_TRUE(receiver_->group().OtherLevels().complete);
-  EXPECT_EQ(receiver_->group().OtherLevels().lowest, 3u);
+  EXPECT_EQ(receiver_->group().OtherLevels().lowest, shard::kFloor.groups);
 }
 
 TEST_F(MemberStreamsTest, AnotherDirectoryIsRefusedWhateverItsCertificateSays) {

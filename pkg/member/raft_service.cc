@@ -2,10 +2,12 @@
 #include <fmt/format.h>
 
 #include "pkg/base/architecture.h"
+#include "pkg/base/mutant.h"
 #include "pkg/base/random.h"
 #include "pkg/base/status.h"
 #include "pkg/member/raft_convert.h"
 #include "pkg/member/raft_transport.h"
+#include "pkg/shard/feature_versions.h"
 #include "pkg/shard/group_name.h"
 
 namespace kdb::member {
@@ -37,8 +39,7 @@ absl::Status Misdirected(const raftpb::Hello& hello, const std::string& here) {
 // commands.
 absl::Status CheckArchitecture(const raftpb::Hello& hello) {
   static const std::string kOwn = Architecture();
-  if (hello.gid() == 0 || hello.architecture().empty() || hello.architecture() == kOwn)
-    return absl::OkStatus();
+  if (hello.gid() == 0 || hello.architecture() == kOwn) return absl::OkStatus();
   return absl::FailedPreconditionError(
       fmt::format("member {} runs on {}, but member {} on {}: all members of a shard group need "
                   "the same architecture; to change it, move the slots to a new group",
@@ -129,8 +130,7 @@ class RaftService::Reader final : public net::Handler {
   }
 
   void Answer(bool asked) {
-    // A release without run ids ends its stream at any answer.
-    if (!hello_ || hello_->run() == 0) return;
+    if (!hello_) return;
     const Time::time_point now = Time::now();
     if ((!asked && now - answered_at_ < kAnswerEvery) || connection_->queued_bytes() > 0) return;
     answered_at_ = now;
@@ -265,11 +265,16 @@ absl::Status RaftService::Deliver(std::vector<raft::Message> messages) {
 }
 
 absl::Status CheckHello(const raftpb::Hello& hello, const MemberIdentity& self) {
-  if (hello.cluster_id() == self.cluster_id && hello.gid() == self.gid &&
-      hello.to_id() == self.id && hello.to_uuid() == self.uuid) {
-    return CheckArchitecture(hello);
+  if (hello.cluster_id() != self.cluster_id || hello.gid() != self.gid ||
+      hello.to_id() != self.id || hello.to_uuid() != self.uuid) {
+    return Misdirected(hello, NameOf(self.cluster_id, self.gid, self.id, self.uuid));
   }
-  return Misdirected(hello, NameOf(self.cluster_id, self.gid, self.id, self.uuid));
+  // With such a member's vote, this one could lead and raise the group, which would halt the other.
+  if (!KDB_MUTANT(admits_old_member)) {
+    KDB_RETURN_IF_ERROR(shard::CheckRelease(fmt::format("member {}", hello.from_id()), hello.gid(),
+                                            hello.apply_level()));
+  }
+  return CheckArchitecture(hello);
 }
 
 }  // namespace kdb::member

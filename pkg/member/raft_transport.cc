@@ -83,12 +83,6 @@ class RaftTransport::Lane : public std::enable_shared_from_this<RaftTransport::L
     }
   }
 
-  // The peer runs a release that never answers.
-  void ExpectNoAnswers() {
-    MutexLock lock(mu_);
-    owes_answers_ = false;
-  }
-
   // False when the message was dropped. Flush follows.
   bool Enqueue(const raft::Message& message) {
     MutexLock lock(mu_);
@@ -184,7 +178,7 @@ class RaftTransport::Lane : public std::enable_shared_from_this<RaftTransport::L
     if (connection_ == nullptr && !OpenLocked()) return;
     if (run_ != 0) GreetLocked();
     // A dial and a TLS handshake have their own limits.
-    if ((run_ == 0 && !owes_answers_) || connection_->sent_bytes() == 0) return;
+    if (connection_->sent_bytes() == 0) return;
     if (++silent_looks_ == kProbeAfterLooks) {
       raftpb::StreamRequest probe;
       probe.set_probe(true);
@@ -201,7 +195,6 @@ class RaftTransport::Lane : public std::enable_shared_from_this<RaftTransport::L
       MutexLock lock(mu_);
       if (closed_ || leaving_) return;
       silent_looks_ = 0;
-      owes_answers_ = true;
       if (std::exchange(run_, run) != run) {
         sibling = sibling_.lock();
         FindOwnIps(/*look_up=*/true);
@@ -276,7 +269,6 @@ class RaftTransport::Lane : public std::enable_shared_from_this<RaftTransport::L
   std::shared_ptr<net::Connection> connection_ ABSL_GUARDED_BY(mu_);
   std::chrono::steady_clock::time_point reopen_at_ ABSL_GUARDED_BY(mu_);
   std::weak_ptr<Lane> sibling_ ABSL_GUARDED_BY(mu_);
-  bool owes_answers_ ABSL_GUARDED_BY(mu_) = false;  // also to the hello of a new stream
   bool closed_ ABSL_GUARDED_BY(mu_) = false;
   // These four describe the present connection.
   std::string greeting_ ABSL_GUARDED_BY(mu_);
@@ -358,11 +350,9 @@ void RaftTransport::NoteHello(const raftpb::Hello& hello, const std::string& fro
                             {hello.from_ips().begin(), hello.from_ips().end()});
   MutexLock lock(mu_);
   const auto it = peers_.find(hello.from_id());
-  if (it == peers_.end()) return;
-  for (Lane* lane : {it->second.control.get(), it->second.appends.get()}) {
-    if (!is_member) lane->Verify();
-    if (is_member && hello.run() == 0) lane->ExpectNoAnswers();
-  }
+  if (is_member || it == peers_.end()) return;
+  it->second.control->Verify();
+  it->second.appends->Verify();
 }
 
 void RaftTransport::Send(std::vector<raft::Message> messages) {

@@ -102,8 +102,8 @@ class RaftService {
   std::map<Reader*, std::optional<SecondRun>> put_off_ ABSL_GUARDED_BY(mu_);
 };
 
-// The identity check that every sink wants: same cluster and group, meant for this member, and in a
-// shard group the same architecture. The error names both members and what to do.
+// The identity check that every sink wants: same cluster and group, meant for this member, a
+// release from the floor on, and in a shard group the same architecture. The error says what to do.
 absl::Status CheckHello(const raftpb::Hello& hello, const MemberIdentity& self);
 
 struct TransportOptions {

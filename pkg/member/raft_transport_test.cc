@@ -6,6 +6,7 @@
 
 #include "pkg/net/listener.h"
 #include "pkg/net/loop.h"
+#include "pkg/shard/feature_versions.h"
 
 namespace kdb::member {
 namespace {
@@ -14,7 +15,16 @@ using raft::Message;
 using raft::MessageType;
 
 MemberIdentity MemberWithId(raft::NodeId id) {
-  return {.cluster_id = "c1", .gid = 7, .id = id, .uuid = "uuid-" + std::to_string(id), .run = id};
+  return {.cluster_id = "c1",
+          .gid = 7,
+          .id = id,
+          .uuid = "uuid-" + std::to_string(id),
+          .apply_level = shard::kFloor.groups,
+          .run = id};
+}
+
+raftpb::Hello HelloFrom1To2() {
+  return HelloTo(MemberWithId(1), {.id = 2, .uuid = "uuid-2", .address = ""});
 }
 
 // Collects what other threads report. Readers get copies, because a second lane or a new dial may
@@ -233,15 +243,25 @@ TEST_F(RaftTransportTest, AStreamForSomeoneElseIsRefused) {
   EXPECT_TRUE(peer_.got.All().empty());
 }
 
+TEST(CheckHelloTest, AReleaseBelowTheFloorIsRefusedWithTheStep) {
+  for (const uint64_t gid : {0, 7}) {
+    MemberIdentity self = MemberWithId(2);
+    raftpb::Hello hello = HelloFrom1To2();
+    self.gid = gid;
+    hello.set_gid(gid);
+    hello.set_apply_level(shard::kFloor.OfGroup(gid));
+    EXPECT_EQ(CheckHello(hello, self), absl::OkStatus());
+    hello.set_apply_level(hello.apply_level() - 1);
+    EXPECT_THAT(CheckHello(hello, self).ToString(),
+                ::testing::ContainsRegex("^FAILED_PRECONDITION: member 1 runs a release before "
+                                         ".*kdbctl upgrade finalize"));
+  }
+}
+
 TEST(CheckHelloTest, OnlyMetaMayMixArchitectures) {
   MemberIdentity self = MemberWithId(2);
-  raftnode::Peer peer;
-  peer.id = self.id;
-  peer.uuid = self.uuid;
-  raftpb::Hello hello = HelloTo(MemberWithId(1), peer);
+  raftpb::Hello hello = HelloFrom1To2();
   EXPECT_NE(hello.architecture(), "");
-  EXPECT_EQ(CheckHello(hello, self), absl::OkStatus());
-  hello.clear_architecture();  // as from an older release
   EXPECT_EQ(CheckHello(hello, self), absl::OkStatus());
   hello.set_architecture("other");
   EXPECT_THAT(CheckHello(hello, self).ToString(),
@@ -252,11 +272,7 @@ TEST(CheckHelloTest, OnlyMetaMayMixArchitectures) {
 }
 
 TEST_F(RaftTransportTest, NamesWhatDoesNotMatch) {
-  raftpb::Hello hello;
-  hello.set_cluster_id("c1");
-  hello.set_gid(7);
-  hello.set_to_id(2);
-  hello.set_to_uuid("uuid-2");
+  const raftpb::Hello hello = HelloFrom1To2();
   EXPECT_TRUE(CheckHello(hello, MemberWithId(2)).ok());
   auto refusal = [&](auto change) {
     raftpb::Hello other = hello;
@@ -371,9 +387,7 @@ class RaftServiceTest : public ::testing::Test {
   class Told final : public net::Handler {
    public:
     explicit Told(Reports<absl::Status>& ends) : ends_(ends) {}
-    absl::Status OnFrame(std::string_view) override {
-      return absl::InternalError("a hello without a run got an answer");
-    }
+    absl::Status OnFrame(std::string_view) override { return absl::OkStatus(); }
     void OnClosed(const absl::Status& why) override { ends_.Add(why); }
 
    private:
@@ -391,11 +405,7 @@ class RaftServiceTest : public ::testing::Test {
   }
   static raftpb::StreamRequest Hello() {
     raftpb::StreamRequest request;
-    request.mutable_hello()->set_cluster_id("c1");
-    request.mutable_hello()->set_gid(7);
-    request.mutable_hello()->set_from_id(1);
-    request.mutable_hello()->set_to_id(2);
-    request.mutable_hello()->set_to_uuid("uuid-2");
+    *request.mutable_hello() = HelloFrom1To2();
     return request;
   }
 

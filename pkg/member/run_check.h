@@ -18,9 +18,7 @@ class RunCheck {
  public:
   // `run` has answered on a stream that this member dialled to `peer.address`.
   void NoteAnswer(const raftnode::Peer& peer, uint64_t run);
-  // Such a stream has ended. The answer stays valid, but an older release may run there now.
-  void NoteEnded(raft::NodeId peer);
-  // Grows whenever these calls may change a result of Admit.
+  // Grows whenever that call may change a result of Admit.
   uint64_t version() const { return version_; }
 
   // Judges a hello that has passed CheckHello. An error ends the stream.
@@ -32,7 +30,6 @@ class RunCheck {
   struct Answer {
     std::string address;
     uint64_t run = 0;
-    bool connected = false;
 
     bool operator==(const Answer&) const = default;
   };

@@ -29,7 +29,7 @@ class RunCheckTest : public ::testing::Test {
   void Answer(uint64_t run, const std::string& address = "h2") {
     runs_.NoteAnswer({hello_.from_id(), hello_.from_uuid(), address}, run);
   }
-  std::string Judge(uint64_t run, uint32_t level = 13) {
+  std::string Judge(uint64_t run, uint32_t level = 16) {
     hello_.set_run(run);
     hello_.set_apply_level(level);
     const absl::StatusOr<bool> is_member = runs_.Admit(hello_, group_);
@@ -46,17 +46,15 @@ TEST_F(RunCheckTest, ACopyIsNoMember) {
   EXPECT_EQ(Judge(kOther), "put off");
   Answer(kOriginal);
   EXPECT_EQ(Judge(kOther), "put off");
-  runs_.NoteEnded(2);
-  EXPECT_EQ(Judge(kOther), "put off");
   EXPECT_EQ(Judge(kOriginal), "member");
 }
 
 TEST_F(RunCheckTest, ACopysFeatureVersionIsIgnored) {
   Answer(kOriginal);
-  Judge(kOriginal, 14);
+  Judge(kOriginal, 16);
+  Judge(kOther, 17);
   Judge(kOther, 15);
-  Judge(kNoRun, 13);
-  EXPECT_EQ(group_.OtherLevels().lowest, 14u);
+  EXPECT_EQ(group_.OtherLevels().lowest, 16u);
 }
 
 TEST_F(RunCheckTest, ARestartedMemberCountsOnceItHasAnswered) {
@@ -90,27 +88,10 @@ TEST_F(RunCheckTest, ANewcomerMustAnswerToo) {
   EXPECT_EQ(Judge(kOriginal), "member");
 }
 
-TEST_F(RunCheckTest, AnOlderReleasePassesUnlessARunIsConnected) {
-  EXPECT_EQ(Judge(kNoRun), "member");
+TEST_F(RunCheckTest, AHelloWithoutARunIsNeverTheMember) {
+  EXPECT_EQ(Judge(kNoRun), "put off");
   Answer(kOriginal);
   EXPECT_EQ(Judge(kNoRun), "put off");
-  runs_.NoteEnded(2);  // a rollback
-  EXPECT_EQ(Judge(kNoRun), "member");
-}
-
-TEST_F(RunCheckTest, AFinalizedGroupRefusesAnOlderRelease) {
-  const uint64_t version = group_.version();
-  group_.SetLevelInForce(14);
-  EXPECT_GT(group_.version(), version);
-  EXPECT_EQ(Judge(kNoRun), "refused");
-  EXPECT_FALSE(group_.CheckSupportsLevel(2).ok());
-}
-
-TEST_F(RunCheckTest, MetaHasItsOwnFeatureVersions) {
-  group_.SetLevelInForce(7);
-  EXPECT_EQ(Judge(kNoRun), "member");
-  hello_.set_gid(0);
-  EXPECT_EQ(Judge(kNoRun), "refused");
 }
 
 }  // namespace

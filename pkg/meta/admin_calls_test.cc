@@ -8,6 +8,7 @@
 
 #include "pkg/meta/test_cluster_test.h"
 #include "pkg/rpc/admin_client.h"
+#include "pkg/rpc/channel.h"
 
 namespace kdb::meta {
 namespace {
@@ -141,13 +142,22 @@ TEST_F(AdminCallsTest, TheLeaderDatesAReportedBackup) {
   EXPECT_LE(noted.ended_ms(), clock.WallMillis());
 }
 
-// A server of that release would halt at the entry.
-TEST(BackupReportTest, AMetaGroupOfThePreviousReleaseLogsNone) {
-  TestCluster cluster(1, shard::kPreviousRelease.meta);
+TEST(FloorTest, OlderProxiesAndToolsAreRefusedWithTheStep) {
+  TestCluster cluster(1, shard::kFloor.meta);
   cluster.Bootstrap();
-  const absl::Status status = cluster.client().ReportBackup({}, kPatience);
-  EXPECT_THAT(std::string(status.message()), HasSubstr("until the upgrade is finalized"));
-  EXPECT_FALSE(cluster.Catalog().has_backups());
+  metapb::ReportProxyRequest report;
+  report.set_proxy("old");
+  report.set_known_apply_level(shard::kFloor.groups - 1);
+  EXPECT_THAT(cluster.client().ReportProxy(report, kPatience).status().ToString(),
+              HasSubstr("this proxy runs a release before"));
+  EXPECT_EQ(cluster.client().ListCrossSlot(kPatience)->proxies(), 1u);
+
+  const auto stub = metapb::Meta::NewStub(rpc::NewChannel(cluster.addresses()[0], "test"));
+  grpc::ClientContext context;
+  metapb::FinalizeUpgradeReply reply;
+  EXPECT_THAT(stub->FinalizeUpgrade(&context, {}, &reply).error_message(),
+              HasSubstr("this tool runs a release before"));
+  EXPECT_EQ(cluster.Catalog().apply_level(), shard::kFloor.meta);
 }
 
 TEST_F(AdminCallsTest, RefusalsNameTheGroupsAndMembersThatThereAre) {

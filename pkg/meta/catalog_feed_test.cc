@@ -55,13 +55,13 @@ TEST_F(CatalogFeedTest, WatchersShareEachReply) {
   EXPECT_EQ(Counted("kdb_meta_catalog_sent_bytes_total", "whole"), 2 * whole->ByteSizeLong());
 }
 
-TEST_F(CatalogFeedTest, AnOlderWatcherGetsPlainCatalogs) {
-  metapb::WatchRequest older;
+TEST_F(CatalogFeedTest, AWatcherThatDoesNotAskGetsPlainCatalogs) {
+  metapb::WatchRequest plain;
   for (uint64_t version : {1, 2}) {
-    const CatalogFeed::Reply reply = feed_.Next(FedCatalog(version), older);
+    const CatalogFeed::Reply reply = feed_.Next(FedCatalog(version), plain);
     EXPECT_FALSE(reply->has_packed());
     EXPECT_EQ(reply->catalog().SerializeAsString(), FedCatalog(version).SerializeAsString());
-    EXPECT_EQ(older.version(), version);
+    EXPECT_EQ(plain.version(), version);
   }
   EXPECT_EQ(Counted("kdb_meta_catalogs_sent_total", "plain"), 2);
 }

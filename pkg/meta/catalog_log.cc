@@ -59,11 +59,6 @@ absl::Status CatalogLog::CheckLeader() const {
   return leads ? absl::OkStatus() : NotLeader();
 }
 
-uint32_t CatalogLog::ReachableLevel() const {
-  const auto levels = levels_.Use();
-  return levels == nullptr ? kApplyLevel : levels->reachable();
-}
-
 absl::Status CatalogLog::NotLeader() const {
   const auto replica = replica_.Use();
   return rpc::NotLeader(shard::GroupName(0),
@@ -75,6 +70,7 @@ absl::StatusOr<uint64_t> CatalogLog::Propose(const metalog::Command& command, St
     return absl::InvalidArgumentError(fmt::format(
         "a catalog change of {} bytes is too large; the limit is {}", bytes, kMaxCommandBytes));
   }
+  KDB_RETURN_IF_ERROR(AwaitRaise(deadline));
   Outcome<absl::StatusOr<Payload>> outcome;
   KDB_RETURN_IF_ERROR(With([&](raftnode::RaftNode& node) {
     node.Propose(EncodeCommand(command),
@@ -92,6 +88,7 @@ absl::StatusOr<uint64_t> CatalogLog::Propose(const metalog::Command& command, St
 }
 
 absl::Status CatalogLog::Barrier(SteadyTime deadline) {
+  KDB_RETURN_IF_ERROR(AwaitRaise(deadline));
   Outcome<absl::Status> outcome;
   KDB_RETURN_IF_ERROR(With([&](raftnode::RaftNode& node) {
     node.Read([outcome](absl::Status status) { outcome.Set(std::move(status)); });
@@ -107,7 +104,12 @@ absl::Status CatalogLog::AwaitRaise(SteadyTime deadline) {
   } else {
     return Passive();
   }
-  return outcome.WaitUntil(deadline).value_or(Late("the raise of the feature version"));
+  const absl::Status late = Late("the raise of the feature version");
+  KDB_RETURN_IF_ERROR(outcome.WaitUntil(deadline).value_or(late));
+  if (const auto levels = levels_.Use(); levels != nullptr && !levels->IsBelowFloor()) {
+    return absl::OkStatus();
+  }
+  return IsLeader() ? late : NotLeader();
 }
 
 absl::Status CatalogLog::TransferLeader(raft::NodeId target, SteadyTime deadline) {

@@ -35,9 +35,6 @@ class CatalogLog {
   // UNAVAILABLE until this member has applied what it knew to be committed at its start.
   absl::Status CheckReplayed() const;
 
-  // The highest apply level that this member supports, and all others that it has heard from.
-  uint32_t ReachableLevel() const;
-
   // These block until `deadline` at most. UNAVAILABLE: the outcome is not known, commands may be
   // repeated.
 
@@ -46,11 +43,12 @@ class CatalogLog {
   absl::StatusOr<uint64_t> Propose(const metalog::Command& command, SteadyTime deadline);
   // OK: the hub's state has all that was committed before the call.
   absl::Status Barrier(SteadyTime deadline);
-  // Waits for a raise of the apply level if one is near, as it is in a new cluster.
-  absl::Status AwaitRaise(SteadyTime deadline);
   absl::Status TransferLeader(raft::NodeId target, SteadyTime deadline);
 
  private:
+  // Waits for a raise of the apply level if one is near, as it is in a new cluster or on old data.
+  // It fails below the floor, where meta neither decides nor answers anything.
+  absl::Status AwaitRaise(SteadyTime deadline);
   // Runs `use`, which must not block, on the node and holds Detach back meanwhile.
   absl::Status With(absl::FunctionRef<void(raftnode::RaftNode&)> use) const;
   absl::Status NotLeader() const;

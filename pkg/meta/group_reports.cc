@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <string>
 
-#include "pkg/base/apply_levels.h"
 #include "pkg/base/status.h"
 #include "pkg/meta/catalog_rules.h"
 #include "pkg/meta/moves/move_rules.h"
@@ -108,12 +107,6 @@ absl::Status GroupReports::CheckGroupLocked(uint64_t gid, bool is_target) const 
         "group {} has not reported to meta lately: check that it has a leader; nothing was changed",
         gid));
   }
-  if (report->usage.apply_level() < kMoveLevel) {
-    return absl::FailedPreconditionError(
-        fmt::format("group {} runs an older release, which cannot move slots: upgrade all of its "
-                    "members; nothing was changed",
-                    gid));
-  }
   if (is_target && report->usage.no_room()) {
     return absl::FailedPreconditionError(fmt::format(
         "group {} has no room for more slots: its disks are nearly full; nothing was changed",
@@ -153,9 +146,7 @@ bool GroupReports::IsDrained(uint64_t gid) const {
   if (since == empty_since_.end()) return false;
   if (clock_.Now() - since->second >= session_grace_) return true;
   const Report* report = FreshLocked(gid);
-  // An older release does not report its sessions.
-  return report != nullptr && report->at > since->second &&
-         report->usage.apply_level() >= kMoveLevel && report->usage.sessions() == 0;
+  return report != nullptr && report->at > since->second && report->usage.sessions() == 0;
 }
 
 metapb::MoveProgress GroupReports::ProgressOf(const catalog::Move& move) const {
@@ -170,13 +161,8 @@ metapb::MoveProgress GroupReports::ProgressOf(const catalog::Move& move) const {
     }
   }
   progress.set_bytes_per_second(0);
-  if (fresh != nullptr && fresh->usage.apply_level() < kMoveLevel) {
-    progress.set_wait(metapb::MoveProgress::UPGRADE);
-    progress.set_waits_for(fmt::format("an upgrade of group {}", move.from()));
-  } else {
-    progress.set_wait(metapb::MoveProgress::SOURCE);
-    progress.set_waits_for(fmt::format("a report from the leader of group {}", move.from()));
-  }
+  progress.set_wait(metapb::MoveProgress::SOURCE);
+  progress.set_waits_for(fmt::format("a report from the leader of group {}", move.from()));
   return progress;
 }
 
@@ -221,16 +207,6 @@ GroupCounts GroupReports::CrossSlotCounts(const catalog::Catalog& catalog) const
     if (report == reports_.end()) continue;
     counts.undeclared_scripts += report->second.undeclared_scripts;
     counts.whole_database_calls += report->second.whole_database_calls;
-  }
-  // A new group starts at level 0, so only groups with slots count.
-  for (const catalog::SlotRange& range : catalog.slots()) {
-    if (range.gid() == 0) continue;
-    const auto report = reports_.find(range.gid());
-    if (report == reports_.end()) {
-      counts.some_silent = true;
-    } else if (report->second.usage.apply_level() < kLoanLevel) {
-      counts.some_older = true;
-    }
   }
   return counts;
 }

@@ -39,7 +39,7 @@ class GroupReports {
   // A new leader starts over: it has not seen what happened under other leaders.
   void ForgetEmpty();
 
-  // FAILED_PRECONDITION: a source or target runs an older release, or a target has no room.
+  // FAILED_PRECONDITION: a target has no room.
   // UNAVAILABLE: one of them has no fresh report.
   absl::Status CheckPlan(const metalog::PlanMoves& plan) const;
   // For a group without slots. FAILED_PRECONDITION while it reports sessions, and its grace lasts.

@@ -3,7 +3,6 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "pkg/base/apply_levels.h"
 #include "pkg/testing/fake_clock.h"
 
 namespace kdb::meta {
@@ -24,7 +23,6 @@ class GroupReportsTest : public ::testing::Test {
     metapb::ReportRequest report;
     report.set_gid(gid);
     report.set_term(5);
-    report.set_apply_level(kMoveLevel);
     report.set_sessions(sessions);
     return report;
   }
@@ -69,12 +67,8 @@ TEST_F(GroupReportsTest, ADeposedLeaderDoesNotReplaceTheReportOfItsSuccessor) {
 TEST_F(GroupReportsTest, AMoveWaitsForItsSourceWhenTheReportIsOld) {
   *catalog_.add_moves() = move_;
   EXPECT_EQ(reports_.ProgressOf(move_).wait(), metapb::MoveProgress::SOURCE);
-  metapb::ReportRequest report = From(1);
-  report.set_apply_level(0);
-  Record(report);
-  EXPECT_EQ(reports_.ProgressOf(move_).wait(), metapb::MoveProgress::UPGRADE);
 
-  report = From(1);
+  metapb::ReportRequest report = From(1);
   metapb::MoveReport& part = *report.add_moves();
   part.set_index(9);
   part.set_to(2);
@@ -104,10 +98,6 @@ TEST_F(GroupReportsTest, AGroupIsDrainedOnlyByAReportFromAfterItBecameEmpty) {
   reports_.Follow(state_);
   EXPECT_FALSE(reports_.IsDrained(2));
   Record(From(2, 1));
-  EXPECT_FALSE(reports_.IsDrained(2));
-  metapb::ReportRequest old = From(2);
-  old.set_apply_level(0);
-  Record(old);
   EXPECT_FALSE(reports_.IsDrained(2));
   Record(From(2));
   EXPECT_TRUE(reports_.IsDrained(2));

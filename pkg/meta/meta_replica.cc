@@ -5,6 +5,7 @@
 #include "pkg/base/status.h"
 #include "pkg/meta/founders.h"
 #include "pkg/meta/recovery_rules.h"
+#include "pkg/meta/upgrade/finalizer.h"
 #include "pkg/shard/feature_versions.h"
 
 namespace kdb::meta {
@@ -69,7 +70,8 @@ member::LevelWatch::Parts MetaReplica::ForLevels(const catalog::BirthCertificate
           .clock = env_.clock,
           .logger = env_.logger,
           .known = options_.known_level,
-          .ceiling = founds_cluster ? UINT32_MAX : shard::kRelease08.meta,
+          .floor = shard::kFloor.meta,
+          .ceiling = founds_cluster ? UINT32_MAX : shard::kFloor.meta,
           .applied = [this] { return level_.load(); },
           .propose = propose};
 }
@@ -96,8 +98,7 @@ void MetaReplica::ProposeHashReport(raftnode::ProposeDone done) {
 
 void MetaReplica::Publish(const StatePtr& state) {
   level_ = LevelOf(state->catalog());
-  // Only the first raise of a new cluster may pass the ceiling.
-  if (level_ > kBirthLevel) levels_.SetCeiling(shard::kRelease08.meta);
+  if (!IsNewCluster(state->catalog())) levels_.SetCeiling(shard::kFloor.meta);
   links_.hub.Publish(state);
   cordon_.Follow(state->catalog());
 }

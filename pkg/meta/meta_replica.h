@@ -19,7 +19,7 @@ namespace kdb::meta {
 struct MetaReplicaOptions {
   raftnode::Options raft;
   hashcheck::HashCheckOptions hash_check;
-  uint32_t known_level = kApplyLevel;  // lower: it behaves like an older release
+  uint32_t known_level = kApplyLevel;  // lower: it passes for the previous release
   bool born_in_this_process = false;   // the data directory had no member at the start
 };
 

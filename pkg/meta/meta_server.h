@@ -24,7 +24,7 @@ namespace kdb::meta {
 struct MetaOptions : member::ServerOptions {
   ReconcilerOptions reconciler;
   OperationsOptions operations;
-  uint32_t known_level = kApplyLevel;  // lower: it behaves like an older release
+  uint32_t known_level = kApplyLevel;  // lower: it passes for the previous release
   bool proxy_admin = true;             // proxies may join groups, retire them and move slots
 };
 

@@ -245,7 +245,8 @@ absl::StatusOr<uint64_t> Operations::Report(const metapb::ReportRequest& request
 absl::Status Operations::FinalizeUpgrade(const metapb::FinalizeUpgradeRequest& request,
                                          SteadyTime deadline) {
   KDB_ASSIGN_OR_RETURN(const StatePtr state, Fresh(request.cluster_id(), deadline));
-  const shard::FeatureVersions target = shard::ReleaseOfTarget(request.target_level());
+  KDB_RETURN_IF_ERROR(shard::CheckRelease("this tool", 0, request.target_level()));
+  const shard::FeatureVersions target = shard::ReleaseAtMeta(request.target_level());
   if (LevelOf(state->catalog()) >= target.meta) return absl::OkStatus();
   KDB_RETURN_IF_ERROR(reconciler_.finalizer().CheckReady(state->catalog(), log_.leadership().term));
   return reconciler_.FinalizeUpgrade(target, deadline);
@@ -253,11 +254,7 @@ absl::Status Operations::FinalizeUpgrade(const metapb::FinalizeUpgradeRequest& r
 
 absl::Status Operations::ReportBackup(const metapb::ReportBackupRequest& request,
                                       SteadyTime deadline) {
-  KDB_ASSIGN_OR_RETURN(const StatePtr state, Fresh(request.cluster_id(), deadline));
-  if (LevelOf(state->catalog()) < kBackupNoteLevel) {
-    return absl::FailedPreconditionError(
-        "meta notes no backups until the upgrade is finalized; nothing was changed");
-  }
+  KDB_RETURN_IF_ERROR(Admit(request.cluster_id()));
   if (KDB_MUTANT(backup_is_not_noted)) return absl::OkStatus();
   metalog::Command command;
   metalog::NoteBackup& note = *command.mutable_note_backup();
@@ -273,18 +270,12 @@ absl::StatusOr<uint64_t> Operations::Recover(const catalog::Catalog& catalog, ui
   KDB_RETURN_IF_ERROR(log_.CheckLeader());
   KDB_RETURN_IF_ERROR(
       rpc::CheckCluster(hub_.Latest()->catalog().cluster_id(), catalog.cluster_id()));
-  KDB_RETURN_IF_ERROR(log_.AwaitRaise(deadline));
   metalog::Command command;
   *command.mutable_recover()->mutable_catalog() = catalog;
   command.mutable_recover()->set_index_base(index_base);
-  if (LevelOf(hub_.Latest()->catalog()) < LevelOf(command)) {
-    return absl::UnavailableError(
-        "not every meta server has told the leader that it supports recovery: check that all of "
-        "them are up, reach each other, and run this release");
-  }
   // The cluster keeps the versions that it had, and so the release that it can go back to.
   const shard::FeatureVersions had = shard::ReleaseAtMeta(LevelOf(catalog));
-  if (AwaitsRecovery(*hub_.Latest()) && had.meta > shard::kRelease08.meta) {
+  if (AwaitsRecovery(*hub_.Latest()) && shard::IsFinalized(had.meta)) {
     KDB_RETURN_IF_ERROR(reconciler_.finalizer().CheckMetaServers(hub_.Latest()->catalog(), had));
     KDB_RETURN_IF_ERROR(reconciler_.FinalizeUpgrade(had, deadline));
   }
@@ -302,7 +293,6 @@ absl::Status Operations::Admit(const std::string& cluster_id) const {
 
 absl::StatusOr<StatePtr> Operations::Fresh(const std::string& cluster_id, SteadyTime deadline) {
   KDB_RETURN_IF_ERROR(Admit(cluster_id));
-  KDB_RETURN_IF_ERROR(log_.AwaitRaise(deadline));
   KDB_RETURN_IF_ERROR(log_.Barrier(deadline));
   return hub_.Latest();
 }
@@ -329,10 +319,9 @@ absl::Status Operations::RegisterServers(uint64_t gid, const std::vector<std::st
   }
   KDB_RETURN_IF_ERROR(members.status());
   KDB_RETURN_IF_ERROR(CheckMayJoin(admin_, state->catalog(), gid, addresses));
-  // A new cluster stops at the ceiling if its founders restart before their first raise.
-  if (catalog::Catalog raised = state->catalog(); LevelOf(raised) == shard::kRelease08.meta &&
-                                                  raised.groups().empty() &&
-                                                  raised.retired().empty()) {
+  // A new cluster stops at the floor if its founders restart before they have all met.
+  if (catalog::Catalog raised = state->catalog();
+      !shard::IsFinalized(LevelOf(raised)) && IsNewCluster(raised)) {
     raised.set_apply_level(shard::kFinalized.meta);
     const bool all_new = CheckMayJoin(admin_, raised, gid, addresses).ok() &&
                          reconciler_.finalizer().CheckMetaServers(raised, shard::kFinalized).ok();

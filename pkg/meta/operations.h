@@ -107,11 +107,6 @@ class Operations {
   absl::StatusOr<Spread> Weigh(const metapb::SetGroupsRequest& request, SteadyTime deadline);
 
   // These are in operations_moves.cc.
-  // Says why meta cannot move slots yet: FAILED_PRECONDITION if a member runs an older release.
-  absl::Status CheckMovesLevel(const metalog::State& state) const;
-  // Below the level of moves: gives slots that have no owner to the group.
-  absl::Status Assign(const metalog::State& state, const metapb::MoveRequest& request,
-                      SteadyTime deadline);
   absl::Status StartMoves(const metalog::State& state, const metapb::MoveRequest& request,
                           SteadyTime deadline);
   // Returns the last result of `check`, which is repeated for each report while it fails.

@@ -13,7 +13,7 @@ namespace {
 // After a downgrade, the previous release could not change such a user any more.
 absl::Status RefuseNewerCommands(const std::string& name, const acl::User& user) {
   for (const acl::Selector& selector : user.selectors()) {
-    const redis::Command* newer = selector.FindNewerCommand(shard::kPreviousRelease.groups);
+    const redis::Command* newer = selector.FindNewerCommand(shard::kFloor.groups);
     if (newer == nullptr) continue;
     return absl::FailedPreconditionError(
         fmt::format("user '{}': a rule cannot name '{}' until the upgrade to {} is finalized; "
@@ -57,16 +57,6 @@ absl::Status Operations::ListUsers(const metapb::ListUsersRequest& request, Stea
 absl::Status Operations::ChangeUsers(const metapb::ChangeUsersRequest& request, SteadyTime deadline,
                                      metapb::UsersReply* reply) {
   KDB_ASSIGN_OR_RETURN(const StatePtr state, Fresh(request.cluster_id(), deadline));
-  if (LevelOf(state->catalog()) < kUsersLevel) {
-    if (log_.ReachableLevel() < kUsersLevel) {
-      return absl::FailedPreconditionError(
-          "users cannot change while a meta server runs an older release: upgrade all of them; "
-          "nothing was changed");
-    }
-    return absl::UnavailableError(
-        "users cannot change until every meta server has told the leader which release it runs: "
-        "check that all of them are up");
-  }
   metalog::Command command;
   auto& changes = *command.mutable_change_users()->mutable_changes();
   changes = request.changes();

@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "pkg/base/status.h"
-#include "pkg/shard/feature_versions.h"
 #include "pkg/shard/pipeline_rows.h"
 #include "pkg/shard/slot.h"
 
@@ -83,7 +82,6 @@ void ListMostFrequent(const PatternSums& sums, metapb::ListCrossSlotReply& reply
 }
 
 void CopyHotKeys(const metapb::ReportProxyRequest& report, metapb::ReportProxyRequest& copy) {
-  copy.set_counts_hot_keys(report.counts_hot_keys());
   for (const metapb::HotKey& hot : report.hot_keys()) {
     if (copy.hot_keys_size() == ProxyReports::kMaxHotKeys) break;
     if (hot.key().size() > ProxyReports::kMaxText || hot.slot() >= shard::kSlots) continue;
@@ -130,7 +128,6 @@ absl::Status ProxyReports::Record(const metapb::ReportProxyRequest& report) {
   if (report.has_catalog_version()) kept.counted.set_catalog_version(report.catalog_version());
   if (report.has_reached_all_ms()) kept.counted.set_reached_all_ms(report.reached_all_ms());
   if (report.host().size() <= kMaxText) kept.counted.set_host(report.host());
-  kept.counted.set_runs_rounds(report.runs_rounds());
   kept.counted.set_known_apply_level(report.known_apply_level());
   kept.counted.set_commands(report.commands());
   kept.counted.set_round_commands(report.round_commands());
@@ -199,7 +196,6 @@ void ProxyReports::FillHotKeys(metapb::ListWeightsReply& reply) {
   MutexLock lock(mu_);
   for (const auto& [_, report] : reports_) {
     if (clock_.Now() - report.at > kHearAllWithin) continue;
-    if (!report.counted.counts_hot_keys()) reply.set_older_proxies(reply.older_proxies() + 1);
     for (const metapb::HotKey& hot : report.counted.hot_keys()) {
       metapb::HotKey& sum = sums[{hot.database(), hot.key(), hot.slot()}];
       const uint64_t rate = SaturatedSum(sum.commands_per_second(), hot.commands_per_second());
@@ -234,10 +230,8 @@ metapb::RunningProxies ProxyReports::Running(uint64_t term) {
   for (const auto& [_, report] : reports_) {
     if (clock_.Now() - report.at > kHearAllWithin) continue;
     const metapb::ReportProxyRequest& said = report.counted;
-    // Older releases never report the field, and a proxy's first report precedes its first
-    // question.
-    const bool can_tell = said.known_apply_level() >= shard::kRelease09.groups &&
-                          said.period_ms() >= kFirstAnswersWithinMs;
+    // A proxy's first report precedes its first question.
+    const bool can_tell = said.period_ms() >= kFirstAnswersWithinMs;
     metapb::RunningProxy& proxy = *running.add_all();
     proxy.set_host(said.host());
     proxy.set_misses_group(can_tell && !said.has_reached_all_ms());
@@ -264,13 +258,11 @@ metapb::ListCrossSlotReply ProxyReports::List(uint64_t term, const GroupCounts& 
   AddScripts(kUndeclared, groups.undeclared_scripts, /*needs_one_group=*/false, sums);
   AddScripts(kWholeDatabase, groups.whole_database_calls, /*needs_one_group=*/true, sums);
   PatternSums patterns;
-  bool some_older = groups.some_older;
   metapb::ListCrossSlotReply reply;
   MutexLock lock(mu_);
   ForgetSilentLocked();
   for (const auto& [_, report] : reports_) {
     const metapb::ReportProxyRequest& counted = report.counted;
-    some_older = some_older || !counted.runs_rounds();
     reply.set_period_ms(std::max(reply.period_ms(), counted.period_ms()));
     reply.set_commands(SaturatedSum(reply.commands(), counted.commands()));
     reply.set_round_commands(SaturatedSum(reply.round_commands(), counted.round_commands()));
@@ -284,8 +276,7 @@ metapb::ListCrossSlotReply ProxyReports::List(uint64_t term, const GroupCounts& 
   JudgeShare(reply);
   reply.set_proxies(static_cast<uint32_t>(reports_.size()));
   reply.set_complete(HasHeardAllLocked(term));
-  // A group that stays silent may be of any release.
-  reply.set_runs_rounds(!some_older && (!groups.some_silent || !reply.complete()));
+  reply.set_runs_rounds(true);
   return reply;
 }
 

@@ -22,8 +22,6 @@ namespace kdb::meta {
 struct GroupCounts {
   uint64_t undeclared_scripts = 0;
   uint64_t whole_database_calls = 0;  // in scripts
-  bool some_older = false;            // a group with slots cannot run rounds
-  bool some_silent = false;           // a group with slots has not reported to this leader
 };
 
 // Thread-safe.
@@ -60,7 +58,7 @@ class ProxyReports {
   metapb::ListCrossSlotReply List(uint64_t term, const GroupCounts& groups);
   // Returns the names of the rows of List that need one group.
   std::set<std::string> OneGroupCommands(const GroupCounts& groups);
-  // Adds the hot keys of recent reports, and counts the proxies that cannot report any.
+  // Adds the hot keys of recent reports.
   void FillHotKeys(metapb::ListWeightsReply& reply);
   // Adds the proxies and their catalog versions.
   void FillSurvey(uint64_t term, rescuepb::SurveyReply& reply);
@@ -68,8 +66,7 @@ class ProxyReports {
   metapb::RunningProxies Running(uint64_t term);
   // Whether this leader has led long enough to hear every running proxy.
   bool HasHeardAll(uint64_t term);
-  // Returns the host of a running proxy that does not support `apply_level`. Releases before 0.7.0
-  // give an empty host.
+  // Returns the host of a running proxy that does not support `apply_level`.
   std::optional<std::string> HostBelow(uint32_t apply_level);
 
  private:

@@ -75,20 +75,6 @@ TEST_F(ProxyReportsTest, OnlyScriptsOnWholeDatabasesNeedOneGroup) {
   EXPECT_TRUE(reply.counts(1).needs_one_group());
 }
 
-TEST_F(ProxyReportsTest, RoundsRunOnlyIfNoProxyOrGroupIsOlder) {
-  reports_.StartLeading(1);
-  metapb::ReportProxyRequest report = From("new", 1, 1);
-  report.set_runs_rounds(true);
-  ASSERT_TRUE(reports_.Record(report).ok());
-  EXPECT_TRUE(reports_.List(1, {.some_silent = true}).runs_rounds()) << "it may yet report";
-  loop_.RunFor(ProxyReports::kHearAllWithin);
-  EXPECT_TRUE(reports_.List(1, {}).runs_rounds());
-  EXPECT_FALSE(reports_.List(1, {.some_silent = true}).runs_rounds());
-  EXPECT_FALSE(reports_.List(1, {.some_older = true}).runs_rounds());
-  ASSERT_TRUE(reports_.Record(From("old", 1, 1)).ok());
-  EXPECT_FALSE(reports_.List(1, {}).runs_rounds());
-}
-
 TEST_F(ProxyReportsTest, WarnsFromATenthOfEnoughCommands) {
   const auto judge = [&](uint64_t execs, uint64_t commands) {
     metapb::ReportProxyRequest report = From("a", 1, execs);
@@ -176,7 +162,6 @@ TEST_F(ProxyReportsTest, BoundsWhatItKeeps) {
 TEST_F(ProxyReportsTest, SumsTheHotKeysOfRecentReportsByDatabase) {
   for (const std::string proxy : {"a", "b", "c"}) {
     metapb::ReportProxyRequest report = From(proxy, 5, 0);
-    report.set_counts_hot_keys(true);
     metapb::HotKey& hot = *report.add_hot_keys();
     hot.set_key("k");
     hot.set_database(proxy == "a" ? 1 : 2);
@@ -184,12 +169,11 @@ TEST_F(ProxyReportsTest, SumsTheHotKeysOfRecentReportsByDatabase) {
     report.add_hot_keys()->set_key(std::string(ProxyReports::kMaxText + 1, 'k'));
     ASSERT_TRUE(reports_.Record(report).ok());
   }
-  ASSERT_TRUE(reports_.Record(From("older", 5, 0)).ok());
   metapb::ListWeightsReply fresh, late;
   reports_.FillHotKeys(fresh);
   EXPECT_EQ(fresh.ShortDebugString(),
             "hot_keys { database: 2 key: \"k\" commands_per_second: 20 } "
-            "hot_keys { database: 1 key: \"k\" commands_per_second: 10 } older_proxies: 1");
+            "hot_keys { database: 1 key: \"k\" commands_per_second: 10 }");
   loop_.RunFor(2 * ProxyReports::kHearAllWithin);
   reports_.FillHotKeys(late);
   EXPECT_EQ(late.hot_keys_size(), 0);
@@ -197,20 +181,17 @@ TEST_F(ProxyReportsTest, SumsTheHotKeysOfRecentReportsByDatabase) {
 
 TEST_F(ProxyReportsTest, NamesTheRunningProxiesThatMissAGroup) {
   reports_.StartLeading(1);
-  const auto record = [&](const std::string& name, uint64_t uptime_ms, uint32_t level,
-                          bool reached) {
+  const auto record = [&](const std::string& name, uint64_t uptime_ms, bool reached) {
     metapb::ReportProxyRequest report = From(name, uptime_ms, 0);
     report.set_host(name);
-    report.set_known_apply_level(level);
     if (reached) report.set_reached_all_ms(100);
     ASSERT_EQ(reports_.Record(report), absl::OkStatus());
   };
-  record("cut off", 60'000, 15, false);
-  record("healthy", 60'000, 15, true);
-  record("old", 60'000, 0, false);
-  record("starting", 500, 15, false);
+  record("cut off", 60'000, false);
+  record("healthy", 60'000, true);
+  record("starting", 500, false);
   const metapb::RunningProxies running = reports_.Running(1);
-  ASSERT_EQ(running.all_size(), 4);
+  ASSERT_EQ(running.all_size(), 3);
   for (const metapb::RunningProxy& proxy : running.all()) {
     EXPECT_EQ(proxy.misses_group(), proxy.host() == "cut off") << proxy.host();
   }

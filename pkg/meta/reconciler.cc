@@ -97,6 +97,7 @@ bool Reconciler::Pass() {
     MutexLock lock(mu_);
     trouble_.clear();
   }
+  if (LevelOf(state->catalog()) < shard::kFloor.meta) return false;  // the raise is under way
   const bool done = ReconcileAll(*state);
   return FinalizeIfDue().ok() && done;
 }
@@ -181,7 +182,7 @@ absl::Status Reconciler::RetireDrained(const metalog::State& state) {
 absl::Status Reconciler::RememberCommands(const catalog::Catalog& catalog) {
   std::set<uint64_t> owners;
   for (const catalog::SlotRange& range : catalog.slots()) owners.insert(range.gid());
-  if (LevelOf(catalog) < kRememberLevel || owners.size() > 1) return absl::OkStatus();
+  if (owners.size() > 1) return absl::OkStatus();
   std::set<std::string> counted =
       reports_.proxies.OneGroupCommands(reports_.groups.CrossSlotCounts(catalog));
   metalog::Command command;
@@ -351,7 +352,6 @@ absl::Status Reconciler::DeliverSlots(const std::string& cluster_id, const catal
   request.set_epoch(assignment.epoch());
   request.set_assignment(assignment.index());
   request.set_meta_level(hub_.Latest()->catalog().apply_level());
-  request.set_finalized(request.meta_level() >= shard::kRelease09.meta);
   KDB_RETURN_IF_ERROR(rpc::AskLeader(LeaderFirst(group, group.leader()),
                                      [&](const std::string& address, std::string* hint) {
                                        KDB_RETURN_IF_ERROR(hub_.stopped());

@@ -170,25 +170,19 @@ TEST(RecoveryCallTest, ANewGroupServesNothingUntilItHasTheCatalog) {
   // Group 2 gets first slots although its certificate is not known.
   ASSERT_EQ(cluster.client().Move(2, {10}, kPatience), absl::OkStatus());
   EXPECT_GT(kv.owned().at(0).assignment(), kTestIndexBase);
-  EXPECT_EQ(cluster.Catalog().apply_level(), shard::kRelease08.meta);
-  EXPECT_FALSE(kv.owned().at(0).finalized());
+  EXPECT_EQ(cluster.Catalog().apply_level(), shard::kFloor.meta);
+  EXPECT_EQ(kv.owned().at(0).meta_level(), shard::kFloor.meta);
 }
 
-// The parameter is the feature version of the lost catalog.
-class RecoveredVersionTest : public ::testing::TestWithParam<uint32_t> {};
-INSTANTIATE_TEST_SUITE_P(Releases, RecoveredVersionTest,
-                         ::testing::Values(shard::kRelease09.meta, shard::kFinalized.meta));
-
-TEST_P(RecoveredVersionTest, ACatalogNeedsServersOfItsReleaseAndKeepsItsVersion) {
-  TestCluster cluster(1, shard::kRelease08.meta);
+TEST(RecoveredVersionTest, ACatalogNeedsServersOfItsReleaseAndKeepsItsVersion) {
+  TestCluster cluster(1, shard::kFloor.meta);
   FakeKv kv;
   kv.Lead(true, 1);
   FoundAgain(cluster);
   recoverypb::RecoverRequest request;
   *request.mutable_catalog() = LostCatalog(kv.address());
-  request.mutable_catalog()->set_apply_level(GetParam());
-  const bool has_backups = GetParam() >= kBackupNoteLevel;
-  if (has_backups) request.mutable_catalog()->mutable_backups()->set_count(1);
+  request.mutable_catalog()->set_apply_level(shard::kFinalized.meta);
+  request.mutable_catalog()->mutable_backups()->set_count(1);
   request.mutable_catalog()->mutable_groups(0)->set_members_index(1);
   request.set_index_base(kTestIndexBase);
   const auto stub = recoverypb::Recovery::NewStub(rpc::NewChannel(cluster.addresses()[0], "test"));
@@ -202,18 +196,15 @@ TEST_P(RecoveredVersionTest, ACatalogNeedsServersOfItsReleaseAndKeepsItsVersion)
   });
   cluster.process(0).Upgrade(kApplyLevel);
   Eventually("the recovery", [&] { return recover().ok(); });
-  EXPECT_EQ(cluster.Catalog().apply_level(), GetParam());
-  EXPECT_EQ(cluster.Catalog().has_backups(), has_backups);
-  if (shard::IsFinalized(GetParam())) {
-    EXPECT_EQ(cluster.client().FinalizeUpgrade(kPatience), absl::OkStatus());
-  }
+  EXPECT_EQ(cluster.Catalog().apply_level(), shard::kFinalized.meta);
+  EXPECT_TRUE(cluster.Catalog().has_backups());
+  EXPECT_EQ(cluster.client().FinalizeUpgrade(kPatience), absl::OkStatus());
   ASSERT_EQ(cluster.client().Move(2, {10}, kPatience), absl::OkStatus());
-  EXPECT_TRUE(kv.owned().at(0).finalized());
-  EXPECT_EQ(kv.owned().at(0).meta_level(), GetParam());
+  EXPECT_EQ(kv.owned().at(0).meta_level(), shard::kFinalized.meta);
 }
 
 TEST(BootstrapTest, AClusterIsNewUntilItHasAGroup) {
-  TestCluster cluster(1, shard::kRelease08.meta);
+  TestCluster cluster(1, shard::kFloor.meta);
   cluster.Bootstrap();
   cluster.process(0).Upgrade(kApplyLevel);
   const FakeKv kv;

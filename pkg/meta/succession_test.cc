@@ -78,7 +78,6 @@ TEST(SuccessionTest, TheFenceHoldsWithoutTheSuccessorsCatalog) {
   EXPECT_THAT(hub.stopped().ToString(), ::testing::HasSubstr("is abandoned"));
 }
 
-// The fake has only the calls of release 0.7.0.
 TEST(SuccessionTest, OneKvServerEndsAWholeMetaGroupForGood) {
   TestCluster cluster(3);
   cluster.Bootstrap();

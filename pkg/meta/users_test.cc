@@ -106,24 +106,12 @@ TEST(UserCallsTest, AnEditRunsAgainAfterAConflict) {
   EXPECT_EQ(runs, 2);
 }
 
-TEST(UserCallsTest, RulesAboutNewCommandsWaitForTheFinalization) {
-  TestCluster cluster(1, kBalanceLevel);
+TEST(UserCallsTest, RulesAboutThePreviousReleasesCommandsNeedNoFinalization) {
+  TestCluster cluster(1, shard::kFloor.meta);
   cluster.Bootstrap();
-  for (const char* rules : {"+@all -lmovem", "(+lmovem|jobs)"}) {
-    EXPECT_THAT(std::string(SetRules(cluster, rules).status().message()),
-                ::testing::HasSubstr("cannot name 'lmovem'"));
+  for (const char* rules : {"+@all -lmovem", "(+lmovem|jobs)", "+@all -xnack -json.set -@json"}) {
+    EXPECT_EQ(SetRules(cluster, rules).status(), absl::OkStatus());
   }
-  EXPECT_TRUE(SetRules(cluster, "+@all -xnack -lastsave -json.set -@json").ok());
-  TestCluster finalized(1);
-  finalized.Bootstrap();
-  EXPECT_TRUE(SetRules(finalized, "+@all -lmovem").ok());
-}
-
-TEST(UserCallsTest, UsersWaitForTheUpgrade) {
-  TestCluster cluster(1, kMovesLevel);
-  cluster.Bootstrap();
-  EXPECT_THAT(std::string(SetRules(cluster, "on").status().message()),
-              ::testing::HasSubstr("older release"));
 }
 
 }  // namespace

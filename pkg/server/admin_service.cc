@@ -7,7 +7,6 @@
 #include "pkg/rpc/channel.h"
 #include "pkg/server/copies/copy_source.h"
 #include "pkg/server/kv_replica.h"
-#include "pkg/shard/feature_versions.h"
 
 namespace kdb::server {
 namespace {
@@ -71,8 +70,7 @@ grpc::ServerUnaryReactor* AdminService::OwnSlots(grpc::CallbackServerContext* co
     done(s);
   } else {
     // A new group may lack the catalog, and its first session must find the newest level.
-    ReplicaOf(**member).NoteMetaLevel(
-        std::max(request->meta_level(), request->finalized() ? shard::kRelease09.meta : 0));
+    ReplicaOf(**member).NoteMetaLevel(request->meta_level());
     ReplicaOf(**member).OwnSlots(own, done);
   }
   return reactor;

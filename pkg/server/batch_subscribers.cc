@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <vector>
 
-#include "pkg/base/apply_levels.h"
 #include "pkg/redis/command.h"
 #include "pkg/redis/runs_script.h"
 #include "pkg/wire/batch.h"
@@ -57,7 +56,7 @@ std::vector<std::string_view> LikelyChannels(std::string_view batch) {
 
 std::string SubscribersForBatch(std::string_view batch, const SubscriberSources& sources) {
   const pubsub::SubscriberTable& table = sources.table;
-  const bool counts_receivers = sources.level >= kReceiverLevel && table.settled();
+  const bool counts_receivers = table.settled();
   if (!counts_receivers && !sources.asked) return {};
   if (counts_receivers && table.bytes() == 0) return table.All();  // cheaper than a look at the ops
   const bool is_small = table.bytes() <= kSmallSubscriberBytes;

@@ -20,7 +20,6 @@ inline constexpr size_t kLongestChannelArgument = 256;
 struct SubscriberSources {
   const pubsub::SubscriberTable& table;
   const redis::Publishers& publishers;
-  uint32_t level = 0;
   bool asked = false;  // a script has called PUBSUB lately
 };
 

@@ -6,7 +6,6 @@
 #include <optional>
 #include <vector>
 
-#include "pkg/base/apply_levels.h"
 #include "pkg/redis/receivers.h"
 #include "pkg/wire/batch.h"
 #include "pkg/wire/loan.h"
@@ -36,7 +35,7 @@ class BatchSubscribersTest : public ::testing::Test {
     return builder.Finish({});
   }
   std::string For(const std::vector<wire::CommandArgs>& commands) const {
-    return SubscribersForBatch(BatchWith(commands), {table_, publishers_, level_, asked_});
+    return SubscribersForBatch(BatchWith(commands), {table_, publishers_, asked_});
   }
   static std::optional<int64_t> Count(std::string_view encoded, std::string_view channel,
                                       bool shard_channel = false) {
@@ -45,7 +44,6 @@ class BatchSubscribersTest : public ::testing::Test {
 
   pubsub::SubscriberTable table_;
   redis::Publishers publishers_;
-  uint32_t level_ = kReceiverLevel;
   bool asked_ = false;
   const wire::CommandArgs script_ = {"EVALSHA", "digest", "1", "key", "news", "quiet"};
 };
@@ -85,7 +83,7 @@ TEST_F(BatchSubscribersTest, ATransactionIsNeverDeferred) {
   const std::string long_name(4000, 'n');
   for (const std::string_view channel : {std::string_view("news"), std::string_view(long_name)}) {
     const std::string inner = BatchWith({{"PUBLISH", channel, "x"}, {"spublish", "user:7", "x"}});
-    for (const std::string& encoded : {SubscribersForBatch(inner, {table_, publishers_, level_}),
+    for (const std::string& encoded : {SubscribersForBatch(inner, {table_, publishers_}),
                                        For({{wire::kRunCommand, "run", inner}})}) {
       EXPECT_EQ(Count(encoded, channel), channel == "news" ? 12 : 10);
       EXPECT_EQ(Count(encoded, "user:7", /*shard_channel=*/true), 0);
@@ -100,17 +98,13 @@ TEST_F(BatchSubscribersTest, TooManyPatternsMakeEveryNumberUnknown) {
   EXPECT_EQ(Count(For({{"PUBLISH", "news", "x"}}), "news"), 12);
 }
 
-TEST_F(BatchSubscribersTest, AnEarlierLevelAndANewLeaderServeOnlyPubsub) {
+TEST_F(BatchSubscribersTest, ANewLeaderServesOnlyPubsub) {
   AddChannels(1000);
-  for (const bool earlier : {true, false}) {
-    level_ = earlier ? kReceiverLevel - 1 : kReceiverLevel;
-    table_.SetSettled(earlier);
-    asked_ = false;
-    EXPECT_EQ(For({script_, {"PUBLISH", "news", "x"}}), "");
-    asked_ = true;
-    EXPECT_EQ(For({script_}), table_.All());
-    EXPECT_EQ(For({{"PUBLISH", "news", "x"}}), "");
-  }
+  table_.SetSettled(false);
+  EXPECT_EQ(For({script_, {"PUBLISH", "news", "x"}}), "");
+  asked_ = true;
+  EXPECT_EQ(For({script_}), table_.All());
+  EXPECT_EQ(For({{"PUBLISH", "news", "x"}}), "");
   table_.SetSettled(true);
   EXPECT_EQ(For({script_}), table_.All());
 }

@@ -4,9 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "pkg/base/apply_levels.h"
 #include "pkg/base/shortage.h"
-#include "pkg/wire/batch.h"
 
 namespace kdb::server {
 namespace {
@@ -14,7 +12,6 @@ namespace {
 constexpr size_t kMostStepBytes = 4 << 20;
 // A step gets no more fields than usually fit its budget, or a round would do less than its pace.
 constexpr uint64_t kUsualBytesPerField = 2 << 10;
-constexpr uint64_t kKeysOfGuardedStep = 256;
 
 // The last step of a round reports for all of it.
 void IgnoreResult(const absl::StatusOr<Payload>& /*result*/) {}
@@ -56,24 +53,8 @@ void Expiry::ExpireKeys() {
 
 // Rounds follow one another until all is gone that was due. The last step of each tells.
 void Expiry::LogRound(shard::Slot from, uint64_t keys) {
-  const uint32_t level = parts_.state.stats().apply_level;
-  if (level >= kStreamLevel && level < kDigestLevel) {
-    return parts_.proposer.Propose(
-        kv::EntryKind::kOpenSession, {}, [this, from, keys](const absl::StatusOr<Payload>& result) {
-          if (!result.ok()) return expiring_.store(false);
-          const uint64_t session =
-              kv::DecodeOpenedSession(result->view()).value_or(kv::OpenedSession()).session;
-          if (session == 0) {
-            parts_.logger->warn("cannot delete expired keys: too many sessions are open");
-            return next_step_.PostAfter(options_.sessions_every,
-                                        [this] { expiring_.store(false); });
-          }
-          next_step_.Post([this, from, keys, session] { LogGuardedRound(from, keys, session); });
-        });
-  }
-  const uint64_t budget = level >= kDigestLevel ? std::min(parts_.op_memory, kMostStepBytes) : 0;
-  const uint64_t most = budget == 0 ? kv::kMaxExpireKeys
-                                    : std::max(budget / kUsualBytesPerField, ExpiryPace::kBaseKeys);
+  const uint64_t budget = std::min(parts_.op_memory, kMostStepBytes);
+  const uint64_t most = std::max(budget / kUsualBytesPerField, ExpiryPace::kBaseKeys);
   for (uint64_t left = keys; left > 0;) {
     const auto limit = static_cast<uint32_t>(std::min(left, most));
     left -= limit;
@@ -82,36 +63,6 @@ void Expiry::LogRound(shard::Slot from, uint64_t keys) {
         kv::EncodeExpireKeys({.from = from, .limit = limit, .budget_bytes = budget}),
         left == 0 ? AfterRound(keys) : IgnoreResult);
   }
-}
-
-// The empty batch resets the count that a step inherits (kv::CarriedMeter), on members of release
-// 0.3.0 too. A small step then stays below op-memory, unless its keys are huge.
-void Expiry::LogGuardedRound(shard::Slot from, uint64_t keys, uint64_t session) {
-  const std::string stamp = kv::EncodeBatchStamp({.max_op_bytes = parts_.op_memory});
-  // Raft can refuse a single proposal when its queue is full.
-  auto check = [logger = parts_.logger](const absl::StatusOr<Payload>& result) {
-    if (!result.ok()) return;
-    const absl::StatusOr<wire::BatchReply> reply = wire::DecodeBatchReply(result->view());
-    if (reply.ok() && reply->code == wire::BatchCode::kExecuted) return;
-    logger->warn("an expiry step ran without the empty batch before it; finish the upgrade soon");
-  };
-  std::vector<Proposer::Proposal> round;
-  uint64_t seq = 0;
-  for (uint64_t left = keys; left > 0;) {
-    const auto limit = static_cast<uint32_t>(std::min(left, kKeysOfGuardedStep));
-    left -= limit;
-    ++seq;
-    round.push_back(
-        {kv::EntryKind::kStampedBatch,
-         stamp + wire::BatchBuilder().Finish({.session = session, .seq = seq, .ack_below = seq}),
-         check});
-    round.push_back({kv::EntryKind::kExpireKeys,
-                     kv::EncodeExpireKeys({.from = from, .limit = limit}),
-                     left == 0 ? AfterRound(keys) : IgnoreResult});
-  }
-  // If this entry is lost, the session expires.
-  round.push_back({kv::EntryKind::kCloseSession, kv::EncodeSessions({session}), IgnoreResult});
-  parts_.proposer.ProposeTogether(std::move(round));
 }
 
 raftnode::ProposeDone Expiry::AfterRound(uint64_t keys) {

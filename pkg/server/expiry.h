@@ -66,8 +66,6 @@ class Expiry {
   uint64_t BaseKeys() const;
   // Logs steps that delete up to `keys` keys, from slot `from` on.
   void LogRound(shard::Slot from, uint64_t keys);
-  // The same below kDigestLevel, in an open session: each step follows an empty batch.
-  void LogGuardedRound(shard::Slot from, uint64_t keys, uint64_t session);
   // Returns the callback for the last step of a round, which begins the next round.
   raftnode::ProposeDone AfterRound(uint64_t keys);
   void ExpireSessions();

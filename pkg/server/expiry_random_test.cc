@@ -17,7 +17,7 @@ namespace {
 // A leader with a slow log, and a client that creates keys with a TTL.
 class ExpiringLoad {
  public:
-  ExpiringLoad(uint32_t level, size_t op_memory, std::chrono::milliseconds log_delay)
+  ExpiringLoad(size_t op_memory, std::chrono::milliseconds log_delay)
       : expiry_({}, {.state = *node_.state,
                      .op_memory = op_memory,
                      .proposer = proposer_,
@@ -32,7 +32,7 @@ class ExpiringLoad {
     proposer_.SetVoters({1});
     proposer_.StartLeading(1, 0);
     Log(kv::EntryKind::kOpenSession, {});
-    Log(kv::EntryKind::kRaiseLevel, kv::EncodeRaiseLevel(level));
+    Log(kv::EntryKind::kRaiseLevel, kv::EncodeRaiseLevel(kv::kApplyLevel));
     std::vector<shard::Slot> slots(shard::kSlots);
     std::iota(slots.begin(), slots.end(), 0);
     Log(kv::EntryKind::kOwnSlots, kv::EncodeOwnSlots({slots, 1, 1}));
@@ -85,8 +85,7 @@ TEST(ExpiryRandomTest, ExpiredKeysDoNotPileUp) {
     const std::chrono::milliseconds tick(20 + random.Uniform(200));
     const uint64_t rate = 400 + random.Uniform(400);  // most keys in a tick
     const uint64_t ttl_ticks = 1 + random.Uniform(8);
-    const uint32_t level = random.OneIn(4) ? kUserLevel : kv::kApplyLevel;
-    ExpiringLoad load(level, /*op_memory=*/size_t{2 << 20} << random.Uniform(4), tick);
+    ExpiringLoad load(/*op_memory=*/size_t{2 << 20} << random.Uniform(4), tick);
     for (int i = 0; i < kTicks; ++i) {
       const uint64_t keys = rate - random.Uniform(rate / 4);
       const std::string value(random.Uniform(500), 'v');

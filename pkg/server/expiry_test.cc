@@ -16,15 +16,15 @@ constexpr size_t kLeadersOpMemory = 2 << 20;
 
 class LeaderExpiryTest : public ::testing::Test {
  protected:
-  // Lets 1000 keys expire at that level, and keeps only the leader's own entries in the log.
-  void Expire(uint32_t level) {
+  // Lets 1000 keys expire, and keeps only the leader's own entries in the log.
+  void Expire() {
     proposer_.SetNode(&node_, node_.state.get());
     proposer_.SetVoters({1});
     proposer_.StartLeading(1, 0);
     auto ignore = [](const absl::StatusOr<Payload>&) {};
     const shard::Slot slot = shard::SlotOf("k");
     proposer_.Propose(EntryKind::kOpenSession, {}, ignore);
-    proposer_.Propose(EntryKind::kRaiseLevel, kv::EncodeRaiseLevel(level), ignore);
+    proposer_.Propose(EntryKind::kRaiseLevel, kv::EncodeRaiseLevel(kv::kApplyLevel), ignore);
     proposer_.Propose(EntryKind::kOwnSlots, kv::EncodeOwnSlots({{slot}, 1, 1}), ignore);
     wire::Op op;
     op.slots = {slot};
@@ -63,7 +63,7 @@ class LeaderExpiryTest : public ::testing::Test {
 };
 
 TEST_F(LeaderExpiryTest, EachStepCarriesItsBudget) {
-  Expire(kDigestLevel);
+  Expire();
   for (size_t i = 0; i < node_.log.size(); ++i) {
     ASSERT_EQ(At(i).kind, EntryKind::kExpireKeys);
     EXPECT_EQ(kv::DecodeExpireKeys(At(i).body)->budget_bytes, kLeadersOpMemory);
@@ -72,21 +72,8 @@ TEST_F(LeaderExpiryTest, EachStepCarriesItsBudget) {
 
 TEST_F(LeaderExpiryTest, RoundsRestWhileAMoveThrottlesWriters) {
   throttle_.Start({});
-  Expire(kThrottleLevel);
+  Expire();
   EXPECT_GE(At(1).leader_time_ms - At(0).leader_time_ms, 50);
-}
-
-TEST_F(LeaderExpiryTest, AtAnOldLevelAnExecutedBatchPrecedesEachSmallStep) {
-  Expire(kUserLevel);
-  for (size_t i = 0; i < node_.log.size(); ++i) {
-    if (At(i).kind != EntryKind::kExpireKeys) continue;
-    EXPECT_EQ(At(i).body.size(), 6) << "release 0.3.0 decodes no budget";
-    EXPECT_LE(kv::DecodeExpireKeys(At(i).body)->limit, 256);
-    ASSERT_EQ(At(i - 1).kind, EntryKind::kStampedBatch);
-    EXPECT_EQ(wire::DecodeBatchReply(node_.log[i - 1].second.view())->code,
-              wire::BatchCode::kExecuted);
-  }
-  EXPECT_EQ(node_.state->stats().sessions, 1) << "the leader closes its own";
 }
 
 }  // namespace

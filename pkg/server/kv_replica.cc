@@ -60,7 +60,7 @@ KvReplica::KvReplica(const KvReplicaOptions& options, const catalog::BirthCertif
     : member::Replica(birth, self, env, options.hash_check, kReadyLag),
       options_(options),
       readers_(std::move(readers), env.executors.raft, options.max_reply_bytes),
-      proposer_(clock_),
+      proposer_(clock_, [this] { return levels_->IsBelowFloor(); }),
       anchors_({.proposer = proposer_,
                 .clock = clock_,
                 .boot_id = options.boot_id,
@@ -161,7 +161,8 @@ member::LevelWatch::Parts KvReplica::ForLevels() {
           .clock = env_.clock,
           .logger = env_.logger,
           .known = options_.shard.local.known_apply_level,
-          .ceiling = shard::kRelease08.groups,
+          .floor = shard::kFloor.groups,
+          .ceiling = shard::kFloor.groups,
           .applied = [this] { return state_->stats().apply_level; },
           .propose =
               [this](uint32_t level, std::function<void(bool)> done) {
@@ -175,9 +176,8 @@ member::LevelWatch::Parts KvReplica::ForLevels() {
 RoleKeeper::Parts KvReplica::ForRole() {
   auto group = [this] {
     const raft::Term term = SettledTerm();
-    const kv::ShardStats stats = state_->stats();
     const bool put_backs = options_.awaited != nullptr && options_.awaited->ExpectsPutBacks();
-    return RoleKeeper::Group{term, stats.apply_level, stats.role, put_backs};
+    return RoleKeeper::Group{term, state_->stats().role, put_backs};
   };
   auto propose = [this](const kv::Role& role, std::function<void(bool)> done) {
     proposer_.Propose(
@@ -214,8 +214,7 @@ std::unique_ptr<hashcheck::DigestCheck> KvReplica::NewDigestCheck() {
 }
 
 void KvReplica::CheckDigests() {
-  // Below that level there is no digest, and a member may not know the entries of the check.
-  if (apply_level() < kDigestLevel) return;
+  if (levels_->IsBelowFloor()) return;  // old data may have no digest yet
   node().TellDigest(digests_->Own());
   digests_->Look(RaftStatus());
 }
@@ -236,7 +235,7 @@ void KvReplica::Look() {
 void KvReplica::ProposeHash(const std::optional<raft::StateHash>& verdict,
                             std::function<void(bool)> done) {
   std::string body = verdict ? kv::EncodeStateHash(*verdict) : "";
-  if (!verdict && apply_level() >= kHashRangeLevel) {
+  if (!verdict) {
     const absl::StatusOr<hashcheck::HashRange> range =
         hash_check_.NextRange(*env_.engine.NewSnapshot());
     if (absl::IsDataLoss(range.status())) OnFatal(range.status());
@@ -301,7 +300,7 @@ void KvReplica::Write(std::string_view batch, ReplyDone done) {
   }
   kv::ToLogTime(draft, *calendar);
   WaiterGate::Marks marks;
-  if (header->may_throttle && !waiters_.idle() && apply_level() >= kWaiterLevel) {
+  if (header->may_throttle && !waiters_.idle()) {
     marks = waiters_.Mark(draft, proposer_.NowMs());
   }
   if (KDB_MUTANT(new_leader_forgets_watches) &&
@@ -310,9 +309,7 @@ void KvReplica::Write(std::string_view batch, ReplyDone done) {
   }
   batch = draft.Encoded();
   std::string head(batch.substr(0, std::min<size_t>(batch.size(), 64)));
-  const std::string stamp = StampFor(batch, *calendar);
-  proposer_.Propose(stamp.empty() ? kv::EntryKind::kBatch : kv::EntryKind::kStampedBatch, stamp,
-                    batch,
+  proposer_.Propose(kv::EntryKind::kStampedBatch, StampFor(batch, *calendar), batch,
                     [this, head = std::move(head), seq = header->seq, marks = std::move(marks),
                      done = std::move(done)](absl::StatusOr<Payload> r) mutable {
                       // The next leader has the reply that the log asks for.
@@ -325,11 +322,10 @@ void KvReplica::Write(std::string_view batch, ReplyDone done) {
 }
 
 std::string KvReplica::StampFor(std::string_view batch, const exec::LogCalendar& calendar) {
-  if (apply_level() < kBudgetLevel) return {};
   const int64_t asked_ms = state_->subscribers_asked_ms();
   const bool asked = asked_ms != 0 && state_->applied_log_time_ms() - asked_ms < kSubscribersForMs;
   const std::string subscribers =
-      SubscribersForBatch(batch, {Subscribers(), state_->publishers(), apply_level(), asked});
+      SubscribersForBatch(batch, {Subscribers(), state_->publishers(), asked});
   return kv::EncodeBatchStamp({.right_from_ms = calendar.right_from_ms(),
                                .max_op_bytes = options_.shard.local.op_memory,
                                .subscribers = subscribers});
@@ -386,14 +382,17 @@ void KvReplica::CloseSession(uint64_t session) {
 }
 
 void KvReplica::OwnSlots(const kv::OwnSlots& own, absl::AnyInvocable<void(absl::Status)> done) {
-  proposer_.Propose(
-      kv::EntryKind::kOwnSlots, kv::EncodeOwnSlots(own),
-      [done = std::move(done)](absl::StatusOr<Payload> r) mutable { done(r.status()); });
+  levels_->RunBehindRaise([this, body = kv::EncodeOwnSlots(own), done = std::move(done)]() mutable {
+    proposer_.Propose(
+        kv::EntryKind::kOwnSlots, body,
+        [done = std::move(done)](absl::StatusOr<Payload> r) mutable { done(r.status()); });
+  });
 }
 
 raft::Term KvReplica::SettledTerm() const {
   const raft::Term term = leads_in_.load(std::memory_order_relaxed);
   if (term == 0 || failed_ || group_.IsCopy()) return 0;
+  if (state_->stats().apply_level < shard::kFloor.groups) return 0;
   const raft::RaftStatus status = RaftStatus();
   const bool settled = status.role == raft::Role::kLeader && status.term == term &&
                        state_->applied_index() >= status.term_start;

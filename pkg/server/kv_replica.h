@@ -93,6 +93,7 @@ class KvReplica final : public member::Replica, public MoveSource {
   wire::BatchCode RefusalOf(const absl::Status& status) const;
   void CloseSession(uint64_t session);
 
+  // Waits for a raise of the feature version that is near, as in a new group.
   void OwnSlots(const kv::OwnSlots& own, absl::AnyInvocable<void(absl::Status)> done);
 
   BackupSource& backups() { return *backups_; }
@@ -151,7 +152,7 @@ class KvReplica final : public member::Replica, public MoveSource {
   void OnFatal(const absl::Status& status) override;
   void OnDisk(const raftnode::DiskStatus& disk) override;
 
-  // Encodes what the batch's entry needs beside the batch. Empty below the level of budgets.
+  // Encodes what the batch's entry needs beside the batch.
   std::string StampFor(std::string_view batch, const exec::LogCalendar& calendar);
   const pubsub::SubscriberTable& Subscribers() const;
   std::string Refusal(std::string_view batch, uint64_t id, const absl::Status& status) const;

@@ -3,15 +3,9 @@
 #include <utility>
 
 #include "pkg/base/mutant.h"
+#include "pkg/base/status.h"
 
 namespace kdb::server {
-namespace {
-
-absl::Status CannotPropose() {
-  return absl::UnavailableError("stopping, or this leader does not know the members' clocks yet");
-}
-
-}  // namespace
 
 void Proposer::SetNode(raftnode::RaftNode* node, const kv::ShardState* state) {
   MutexLock lock(mu_);
@@ -22,37 +16,34 @@ void Proposer::SetNode(raftnode::RaftNode* node, const kv::ShardState* state) {
 
 void Proposer::Propose(kv::EntryKind kind, std::string_view body, std::string_view rest,
                        raftnode::ProposeDone done) {
+  absl::Status refusal;
   // The lock spans stamp and hand-over (a queue insert, no I/O): stamps must not decrease along the
   // log.
   {
     MutexLock lock(mu_);
-    if (CanProposeLocked()) return ProposeOrHoldLocked(kind, body, rest, std::move(done));
+    refusal = CheckMayProposeLocked(kind);
+    if (refusal.ok()) return ProposeOrHoldLocked(kind, body, rest, std::move(done));
   }
-  done(CannotPropose());
+  done(refusal);
 }
 
-void Proposer::ProposeTogether(std::vector<Proposal> proposals) {
-  {
-    MutexLock lock(mu_);
-    if (CanProposeLocked()) {
-      for (Proposal& each : proposals) {
-        ProposeOrHoldLocked(each.kind, each.body, {}, std::move(each.done));
-      }
-      return;
-    }
-  }
-  for (Proposal& each : proposals) each.done(CannotPropose());
+absl::Status Proposer::CheckFloor() const {
+  if (!is_below_floor_() || KDB_MUTANT(serves_below_floor)) return absl::OkStatus();
+  return absl::UnavailableError("the leader is raising the group's feature version");
 }
 
-// Entries of earlier leaders and restores may carry log time past this clock. Below kOwnTimeLevel,
-// so may moves, runs and returns.
+// Entries of earlier leaders and restores may carry log time past this clock.
 void Proposer::FollowStateLocked() {
   if (leads_in_ != 0 && state_ != nullptr) log_clock_.NotBefore(state_->applied_log_time_ms());
 }
 
-bool Proposer::CanProposeLocked() {
+absl::Status Proposer::CheckMayProposeLocked(kv::EntryKind kind) {
   FollowStateLocked();
-  return node_ != nullptr && (leads_in_ == 0 || log_clock_.Synced());
+  if (node_ == nullptr || (leads_in_ != 0 && !log_clock_.Synced())) {
+    return absl::UnavailableError("stopping, or this leader does not know the members' clocks yet");
+  }
+  // A follower's node refuses the entry, and names the leader.
+  return leads_in_ == 0 || kind == kv::EntryKind::kRaiseLevel ? absl::OkStatus() : CheckFloor();
 }
 
 void Proposer::ProposeOrHoldLocked(kv::EntryKind kind, std::string_view body, std::string_view rest,
@@ -79,6 +70,7 @@ absl::StatusOr<uint64_t> Proposer::Hold(raftnode::ProposeDone done) {
   if (node_ == nullptr || leads_in_ == 0 || !log_clock_.Synced()) {
     return absl::UnavailableError("this member does not lead, or has only just been elected");
   }
+  KDB_RETURN_IF_ERROR(CheckFloor());
   if (hold_ != 0) return absl::UnavailableError("another backup is recording its recovery point");
   ProposeLocked(kv::EntryKind::kTick, {}, {}, std::move(done));
   // The term keeps the number apart from those of an earlier start.

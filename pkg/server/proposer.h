@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -20,26 +21,21 @@ namespace kdb::server {
 // Thread-safe.
 class Proposer {
  public:
-  explicit Proposer(const Clock& clock) : log_clock_(clock) {}
+  // While `is_below_floor` says so, a leader proposes only raises of the feature version.
+  explicit Proposer(
+      const Clock& clock, std::function<bool()> is_below_floor = [] { return false; })
+      : is_below_floor_(std::move(is_below_floor)), log_clock_(clock) {}
 
   // Before the first Propose; nullptr before the node goes: later proposals are UNAVAILABLE.
   void SetNode(raftnode::RaftNode* node, const kv::ShardState* state);
   // As RaftNode::ProposeInTerm, with the term of StartLeading; UNAVAILABLE also while a new leader
-  // does not know a majority's clocks.
+  // does not know a majority's clocks, or is below the floor.
   void Propose(kv::EntryKind kind, std::string_view body, raftnode::ProposeDone done) {
     Propose(kind, body, {}, std::move(done));
   }
   // The same for a body in two parts.
   void Propose(kv::EntryKind kind, std::string_view body, std::string_view rest,
                raftnode::ProposeDone done);
-  struct Proposal {
-    kv::EntryKind kind;
-    std::string body;
-    raftnode::ProposeDone done;
-  };
-  // The same for entries that must follow one another in the log. This is not atomic: Raft may
-  // refuse one of them.
-  void ProposeTogether(std::vector<Proposal> proposals);
 
   // Proposes a tick, and queues all later proposals until Release. Returns the hold's number.
   // UNAVAILABLE, without a call of `done`: this member does not lead, or another hold is in force.
@@ -54,6 +50,8 @@ class Proposer {
   void StartLeading(raft::Term term, int64_t applied_ms, const kv::Succession& succession = {});
   void StopLeading();
   void OnPeerClock(raft::NodeId peer, int64_t wall_ms, const raft::LogTimeReading& anchor);
+  // UNAVAILABLE while the group is below the floor, where it serves nothing.
+  absl::Status CheckFloor() const;
   // Whether NowMs is the group's time: it lags until a new leader knows a majority's clocks.
   bool Synced();
   // Log time as a leader knows it now.
@@ -69,16 +67,24 @@ class Proposer {
   int64_t SkewMs();
 
  private:
+  struct Proposal {
+    kv::EntryKind kind;
+    std::string body;
+    raftnode::ProposeDone done;
+  };
+
   static constexpr size_t kMaxHeldProposals = 1024;
   static constexpr size_t kMaxHeldBytes = 16 << 20;
 
   void FollowStateLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  bool CanProposeLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  absl::Status CheckMayProposeLocked(kv::EntryKind kind) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void ProposeOrHoldLocked(kv::EntryKind kind, std::string_view body, std::string_view rest,
                            raftnode::ProposeDone done) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void ProposeLocked(kv::EntryKind kind, std::string_view body, std::string_view rest,
                      raftnode::ProposeDone done) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void EndHoldLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+
+  const std::function<bool()> is_below_floor_;
 
   Mutex mu_;
   kv::LogClock log_clock_ ABSL_GUARDED_BY(mu_);

@@ -120,8 +120,23 @@ class HoldTest : public ::testing::Test {
 
   SystemClock clock_;
   RecordingNode node_;
-  Proposer proposer_{clock_};
+  bool below_floor_ = false;
+  Proposer proposer_{clock_, [this] { return below_floor_; }};
 };
+
+TEST_F(HoldTest, BelowTheFloorALeaderProposesOnlyARaise) {
+  below_floor_ = true;
+  absl::Status refusal;
+  proposer_.Propose(kv::EntryKind::kBatch, {},
+                    [&](const auto& result) { refusal = result.status(); });
+  EXPECT_TRUE(absl::IsUnavailable(refusal));
+  EXPECT_TRUE(absl::IsUnavailable(proposer_.Hold(Ignore).status()));
+  proposer_.Propose(kv::EntryKind::kRaiseLevel, {}, Ignore);
+  EXPECT_THAT(node_.terms, ElementsAre(3));
+  below_floor_ = false;
+  Propose();
+  EXPECT_THAT(node_.terms, ElementsAre(3, 3));
+}
 
 TEST_F(HoldTest, NothingFollowsTheTickUntilTheRelease) {
   const uint64_t hold = proposer_.Hold(Ignore).value();

@@ -50,7 +50,7 @@ TEST(ReadAttemptsTest, WalksAndLargeRepliesRunOnlyOnce) {
   EXPECT_EQ(attempts.Next(kOnSlowDisk), (Attempt{ReadKind::kLarge, OnMiss::kWait}));
 }
 
-TEST(ReadAttemptsTest, AnOlderProxysBatchesAreAnsweredWhole) {
+TEST(ReadAttemptsTest, TheIdOfAReadNamesItsLane) {
   EXPECT_EQ(wire::LaneOf(2), ReadLane::kComplete);
   EXPECT_EQ(wire::LaneOf(1'000'000'000'000), ReadLane::kComplete);
   EXPECT_EQ(wire::LaneOf(3), ReadLane::kWalks);

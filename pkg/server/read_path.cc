@@ -105,7 +105,7 @@ bool ReadPath::Begin(const SharedRead& read) {
     read->joins_left = 2;
   }
   node_->Read([this, read](const absl::Status& status) {
-    read->confirmed = status;
+    read->confirmed = status.ok() ? parts_.proposer.CheckFloor() : status;
     read->applied_at_point = parts_.state.applied_index();
     Join(read);
   });

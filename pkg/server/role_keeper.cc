@@ -1,7 +1,5 @@
 #include "pkg/server/role_keeper.h"
 
-#include "pkg/base/apply_levels.h"
-
 namespace kdb::server {
 
 void RoleKeeper::Follow(const catalog::Catalog& catalog) {
@@ -17,7 +15,7 @@ void RoleKeeper::Follow(const catalog::Catalog& catalog) {
 
 void RoleKeeper::Look() {
   const Group group = parts_.group();
-  if (group.leads_in == 0 || group.level < kStandbyLevel) return;
+  if (group.leads_in == 0) return;
   std::optional<kv::Role> due;
   {
     MutexLock lock(mu_);

@@ -27,8 +27,7 @@ class RoleKeeper {
   static constexpr std::chrono::seconds kLongestDrain{15};
 
   struct Group {
-    raft::Term leads_in = 0;  // 0: this member does not lead, or has not applied the earlier terms
-    uint32_t level = 0;
+    raft::Term leads_in = 0;  // as MoveSource::SettledTerm
     kv::Role role = {};
     bool expects_put_backs = false;  // a connected proxy has not ended its notice
   };

@@ -5,7 +5,6 @@
 
 #include <vector>
 
-#include "pkg/base/apply_levels.h"
 #include "pkg/kv/loans/ledger.h"
 #include "pkg/pubsub/awaited_names.h"
 #include "pkg/server/group_mark.h"
@@ -40,7 +39,7 @@ class RoleKeeperTest : public ::testing::Test {
   }
 
   testing::ManualClock clock_;
-  RoleKeeper::Group group_{.leads_in = 1, .level = kStandbyLevel};
+  RoleKeeper::Group group_{.leads_in = 1};
   std::vector<kv::Role> proposed_;
   std::function<void(bool)> done_;
   RoleKeeper keeper_{{clock_, obs::NullLogger(), [this] { return group_; },
@@ -114,13 +113,12 @@ TEST_F(RoleKeeperTest, ANewTermStartsTheWaitAgain) {
   EXPECT_THAT(proposed_, ::testing::ElementsAre(kClosedFor5));
 }
 
-TEST_F(RoleKeeperTest, WaitsForLeadershipAndTheFeatureVersion) {
-  group_ = {.leads_in = 0, .level = kStandbyLevel};
+TEST_F(RoleKeeperTest, WaitsForLeadership) {
+  group_ = {.leads_in = 0};
   Publish(5, 5);
-  group_ = {.leads_in = 1, .level = kStandbyLevel - 1};
   keeper_.Look();
   EXPECT_THAT(proposed_, ::testing::IsEmpty());
-  ++group_.level;
+  group_.leads_in = 1;
   keeper_.Look();
   EXPECT_THAT(proposed_, ::testing::ElementsAre(kDrainsFor5));
 }

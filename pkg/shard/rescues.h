@@ -1,4 +1,4 @@
-// Questions about the rescues in a catalog (docs/rescue.md).
+// Questions about the rescues in a catalog (docs/disaster-recovery.md).
 #pragma once
 
 #include <algorithm>

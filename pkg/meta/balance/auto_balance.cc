@@ -7,7 +7,6 @@
 #include <set>
 #include <vector>
 
-#include "pkg/meta/apply_levels.h"
 #include "pkg/meta/balance/reported_weights.h"
 #include "pkg/meta/catalog_rules.h"
 #include "pkg/shard/cluster_role.h"
@@ -139,7 +138,6 @@ void AutoBalance::StartOver() {
 std::optional<metalog::Command> AutoBalance::Step(const catalog::Catalog& catalog,
                                                   std::span<const metapb::GroupUsage> reports,
                                                   SteadyTime now) {
-  if (LevelOf(catalog) < kBalanceLevel) return std::nullopt;
   MutexLock lock(mu_);
   if (rests_ == nullptr) rests_ = std::make_unique<SlotRests>(options_.rest);
   const SlotRests::Rests rests = rests_->Follow(catalog, now);

@@ -31,7 +31,7 @@ class MetaBalanceTest : public ::testing::Test {
  protected:
   MetaBalanceTest() {
     catalog().set_version(index_);
-    catalog().set_apply_level(kBalanceLevel);
+    catalog().set_apply_level(kApplyLevel);
     *catalog().mutable_slots() = shard::RangesOfLayout(balance::EvenOver(2));
     for (uint64_t gid : {1, 2}) AddGroup(gid);
     Report(balance::EqualDatabases(2, balance::kLarge));
@@ -133,15 +133,9 @@ TEST_F(MetaBalanceTest, HashedKeysGetThePlanByCounts) {
   EXPECT_FALSE(catalog().has_balance());
 }
 
-TEST_F(MetaBalanceTest, OlderServersGetThePlanByCountsWithANote) {
+TEST_F(MetaBalanceTest, AReportWithoutWeightsGivesANote) {
   reports_[1].clear_weight();
   EXPECT_THAT(Rebalance().note(), HasSubstr("group 2 reports no weights"));
-  catalog().set_apply_level(kBalanceLevel - 1);
-  Report(balance::EqualDatabases(2, balance::kLarge));
-  EXPECT_THAT(Rebalance().note(), HasSubstr("not all meta servers"));
-  EXPECT_THAT(Pin(5), HasSubstr("needs apply level 6"));
-  EXPECT_EQ(owners(), balance::EvenOver(2));
-  EXPECT_FALSE(catalog().has_balance());
 }
 
 TEST_F(MetaBalanceTest, OnlySettledWeightsReplaceAPlanByWeight) {
@@ -248,7 +242,7 @@ TEST_F(MetaBalanceTest, TheBalancerPausesForOtherWorkAndDoubtfulReports) {
       {"cordoned", [&] { catalog().mutable_groups(1)->add_cordons(); }},
       {"leaving", [&] { catalog().mutable_groups(1)->set_state(catalog::Group::LEAVING); }},
       {"not reported lately", [&] { reports_[1].set_age_ms(6000); }},
-      {"before 0.8.0", [&] { reports_[1].clear_weight(); }},
+      {"no weights", [&] { reports_[1].clear_weight(); }},
       {"pods restart", [&] { balancer_.Pause(now_ + std::chrono::minutes(21), "pods restart"); }}};
   const catalog::Catalog calm = catalog();
   for (const auto& [text, cause] : causes) {
@@ -274,8 +268,7 @@ TEST_F(MetaBalanceTest, APlanKeepsAllOfItsNotes) {
   reports_[0].mutable_weight()->set_settled_ms(0);
   reports_[1].set_disk_free_bytes(15'100'000'000);
   EXPECT_THAT(note({1, 2}), ::testing::ContainsRegex("group 1 changed.*; the disks of group 2"));
-  catalog().set_apply_level(kBalanceLevel - 1);
-  EXPECT_THAT(note({2}), ::testing::ContainsRegex("counts slots.*uncertain.*too small"));
+  EXPECT_THAT(note({2}), ::testing::ContainsRegex("uncertain.*too small"));
 }
 
 TEST_F(MetaBalanceTest, ARestOutlastsALeaderAndSoDoesItsEnd) {

@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "pkg/base/status.h"
-#include "pkg/meta/apply_levels.h"
 #include "pkg/meta/balance/balance_rules.h"
 #include "pkg/meta/balance/reported_weights.h"
 #include "pkg/meta/catalog_rules.h"
@@ -50,7 +49,6 @@ absl::StatusOr<Spread> Operations::Weigh(const metapb::SetGroupsRequest& request
   *list.mutable_gids() = request.gids();
   metalog::State trial = *before;
   KDB_RETURN_IF_ERROR(ApplySetGroups(list, &trial).status());
-  KDB_RETURN_IF_ERROR(CheckMovesLevel(*before));
   // The plan should see what was written just before the call.
   const SteadyTime start = clock_.Now();
   const SteadyTime until = start + std::min<Clock::Duration>({kAwaitWeights, options_.await_reports,
@@ -106,13 +104,6 @@ absl::Status Operations::SetBalance(const metapb::SetBalanceRequest& request, St
                     kMaxPauseReason));
   }
   KDB_ASSIGN_OR_RETURN(const StatePtr state, Fresh(request.cluster_id(), deadline));
-  if (LevelOf(state->catalog()) < kBalanceLevel) {
-    return absl::Status(log_.ReachableLevel() < kBalanceLevel
-                            ? absl::StatusCode::kFailedPrecondition
-                            : absl::StatusCode::kUnavailable,
-                        "balancing and pins need release 0.8.0 on every meta server: upgrade all "
-                        "of them, and check that they are up; nothing was changed");
-  }
   metalog::Command command;
   metalog::SetBalance& change = *command.mutable_set_balance();
   if (request.has_on()) change.set_on(request.on());

@@ -36,10 +36,9 @@ ReportedWeights WeightsOf(const shard::SlotGroups& owners,
     const auto report = std::ranges::find(reports, gid, &metapb::GroupUsage::gid);
     if (report == reports.end() || !report->has_weight()) {
       weights.complete = false;
-      weights.doubt =
-          fmt::format("group {} {}", gid,
-                      report == reports.end() ? "has not reported to meta's leader"
-                                              : "reports no weights, as releases before 0.8.0 do");
+      weights.doubt = fmt::format(
+          "group {} {}", gid,
+          report == reports.end() ? "has not reported to meta's leader" : "reports no weights");
       break;
     }
     const metapb::GroupWeight& group = report->weight();

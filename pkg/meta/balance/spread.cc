@@ -10,7 +10,6 @@
 #include <vector>
 
 #include "pkg/balance/planner.h"
-#include "pkg/meta/apply_levels.h"
 #include "pkg/meta/balance/reported_weights.h"
 #include "pkg/meta/catalog_rules.h"
 #include "pkg/meta/slot_owners.h"
@@ -44,9 +43,6 @@ ChosenLayout ChooseLayout(const catalog::Catalog& catalog, const shard::SlotGrou
                           std::span<const uint64_t> gids, const ReportedWeights& weights) {
   const bool planned = shard::HasGoalFor(catalog, gids);
   const shard::SlotGroups goal = shard::GoalOf(catalog, owners, gids);
-  if (LevelOf(catalog) < kBalanceLevel) {
-    return {goal, false, "the plan counts slots, because not all meta servers run 0.8.0 or later"};
-  }
   // The same list changes nothing while its moves are under way.
   if (std::ranges::equal(gids, catalog.wanted()) &&
       !std::ranges::all_of(catalog.moves(), &catalog::Move::cancelled)) {

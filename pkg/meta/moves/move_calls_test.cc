@@ -6,7 +6,6 @@
 #include <optional>
 
 #include "pkg/balance/weights_test.h"
-#include "pkg/base/apply_levels.h"
 #include "pkg/meta/balance/reports_test.h"
 #include "pkg/meta/slot_owners.h"
 #include "pkg/meta/test_cluster_test.h"
@@ -27,8 +26,8 @@ MATCHER_P(IsRefusedWith, text, "") {
 class MoveCallsTest : public ::testing::Test {
  protected:
   // Groups 1 and 2 join, and group 1 gets slots 0 to 3.
-  void Start(int servers = 1, uint32_t known_level = kApplyLevel) {
-    cluster_.emplace(servers, known_level);
+  void Start(int servers = 1) {
+    cluster_.emplace(servers);
     cluster_->Bootstrap();
     Join(1);
     Join(2);
@@ -48,7 +47,7 @@ class MoveCallsTest : public ::testing::Test {
     report.set_gid(gid);
     report.set_leader(1);
     report.set_term(1);
-    report.set_apply_level(kMoveLevel);
+    report.set_apply_level(shard::kFinalized.groups);
     return report;
   }
   metapb::ReportRequest ReportOf(const catalog::Move& move, const std::vector<uint32_t>& moved) {
@@ -129,16 +128,13 @@ TEST_F(MoveCallsTest, AMoveIsLoggedAndFollowsTheReportsOfItsSource) {
   Eventually("the gauge to fall", [&] { return leader.Gauge("kdb_meta_moves") == 0; });
 }
 
-TEST_F(MoveCallsTest, AMoveIsRefusedAsAWholeForAnOlderReleaseOrLackOfRoom) {
+TEST_F(MoveCallsTest, AMoveIsRefusedAsAWholeForLackOfRoom) {
   Start();
   const uint64_t version = Catalog().version();
-  metapb::ReportRequest old = ReportOf(1), full = ReportOf(2);
-  old.set_apply_level(0);
+  metapb::ReportRequest full = ReportOf(2);
   full.set_no_room(true);
   const auto move = [&](auto timeout) { return meta().Move(2, {3, 4}, timeout); };
   const auto spread = [&](auto timeout) { return meta().SetGroups({2}, timeout); };
-  EXPECT_THAT(WithReports({old, ReportOf(2)}, move), IsRefusedWith("group 1 runs an older"));
-  EXPECT_THAT(WithReports({old, ReportOf(2)}, spread), IsRefusedWith("group 1 runs an older"));
   EXPECT_THAT(WithReports({ReportOf(1), full}, move), IsRefusedWith("group 2 has no room"));
   EXPECT_THAT(WithReports({ReportOf(1), full}, spread), IsRefusedWith("group 2 has no room"));
   EXPECT_EQ(Catalog().version(), version);
@@ -196,34 +192,10 @@ TEST_F(MoveCallsTest, AMoveByHandStaysUntilSetGroupsIsCalledAgain) {
   EXPECT_EQ(SlotsOf(2), 512);
 }
 
-TEST_F(MoveCallsTest, SlotsMoveOnlyAfterTheLastMetaServerIsUpgraded) {
-  Start(3, kBirthLevel);
-  Join(3);
-  cluster_->process(0).Upgrade(kApplyLevel);
-  cluster_->process(1).Upgrade(kApplyLevel);
-  Eventually("an upgraded leader", [&] {
-    return meta().TransferLeader(0, 1, kPatience).ok() && cluster_->Leader() == 0;
-  });
-  EXPECT_THAT(Move(2, {3, 4}), IsRefusedWith("slot 3 belongs to group 1, and slots cannot move "
-                                             "while a meta server runs an older release"));
-  EXPECT_THAT(SetGroups({1}), IsRefusedWith("a meta server runs an older release"));
-  EXPECT_THAT(meta().FinalizeUpgrade(kPatience), IsRefusedWith("the upgrade is not finalized"));
-  EXPECT_EQ(meta().CancelMoves(0, kPatience)->cancelled(), 0u);
-  EXPECT_EQ(Move(2, {4}), absl::OkStatus());
-  EXPECT_TRUE(absl::IsNotFound(meta().Leave(9, kPatience)));
-  EXPECT_EQ(meta().Leave(3, kPatience), absl::OkStatus());
-  EXPECT_EQ(Catalog().apply_level(), 0u);
-  EXPECT_THAT(Catalog().retired(), IsEmpty());
-
-  cluster_->process(2).Upgrade(kApplyLevel);
-  Eventually("the raise", [&] { return Catalog().apply_level() == shard::kRelease08.meta; });
-  EXPECT_EQ(Move(2, {3}), absl::OkStatus());
-  EXPECT_THAT(meta().ListMoves(kPatience)->catalog().retired(), ElementsAre(3));
-}
-
 TEST_F(MoveCallsTest, CrossSlotCountsComeFromProxiesAndGroups) {
   Start();
   metapb::ReportProxyRequest proxy;
+  proxy.set_known_apply_level(shard::kFloor.groups);
   proxy.set_proxy("p1");
   proxy.add_counts()->set_command("mset");
   ASSERT_EQ(meta().ReportProxy(proxy, kPatience).status(), absl::OkStatus());
@@ -239,6 +211,7 @@ TEST_F(MoveCallsTest, CrossSlotCountsComeFromProxiesAndGroups) {
 TEST_F(MoveCallsTest, CommandsThatNeedOneGroupOutliveTheirCountsUntilTheyAreForgotten) {
   Start();
   metapb::ReportProxyRequest proxy;
+  proxy.set_known_apply_level(shard::kFloor.groups);
   proxy.set_proxy("p1");
   const auto use = [&](const std::string& command, bool needs_one_group) {
     metapb::CrossSlotCount& count = *proxy.add_counts();
@@ -268,16 +241,6 @@ TEST_F(MoveCallsTest, CommandsThatNeedOneGroupOutliveTheirCountsUntilTheyAreForg
   EXPECT_THAT(reply.remembered(), ElementsAre("swapdb"));
 }
 
-TEST_F(MoveCallsTest, AnOlderMetaGroupHasNothingToForget) {
-  Start(1, kRememberLevel - 1);
-  EXPECT_EQ(meta().ForgetCommands({"swapdb"}, kPatience), absl::OkStatus());
-}
-
-TEST_F(MoveCallsTest, AnOlderMetaGroupRefusesToBalance) {
-  Start(1, kBalanceLevel - 1);
-  EXPECT_THAT(meta().SetBalance({}, kPatience), IsRefusedWith("upgrade all of them"));
-}
-
 TEST_F(MoveCallsTest, APauseIsBounded) {
   Start();
   metapb::SetBalanceRequest request;
@@ -305,13 +268,9 @@ TEST_F(MoveCallsTest, ASilentGroupDoesNotStopAPlanByWeight) {
   EXPECT_THAT(Catalog().moves(0).slots(), ElementsAre(2));
 }
 
-TEST_F(MoveCallsTest, RoundsNeedTheirLevelInEveryGroupWithSlots) {
+TEST_F(MoveCallsTest, AScriptsCallOfAWholeDatabaseNeedsOneGroup) {
   Start();
   metapb::ReportRequest report = ReportOf(1);
-  report.set_apply_level(kLoanLevel - 1);
-  Send(report);
-  EXPECT_FALSE(meta().ListCrossSlot(kPatience)->runs_rounds());
-  report.set_apply_level(kLoanLevel);
   report.set_whole_database_calls(2);
   Send(report);
   const metapb::ListCrossSlotReply reply = *meta().ListCrossSlot(kPatience);

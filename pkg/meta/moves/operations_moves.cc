@@ -1,6 +1,4 @@
 // The calls that move slots, and those that retire groups.
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <set>
 
@@ -48,29 +46,12 @@ absl::Status Operations::Move(const metapb::MoveRequest& request, SteadyTime dea
   const uint64_t gid = request.gid();
   KDB_RETURN_IF_ERROR(CheckJoined(state->catalog(), gid));
   KDB_RETURN_IF_ERROR(CheckSlots(request.slots()));
-  KDB_RETURN_IF_ERROR(LevelOf(state->catalog()) >= kMovesLevel
-                          ? StartMoves(*state, request, deadline)
-                          : Assign(*state, request, deadline));
+  KDB_RETURN_IF_ERROR(StartMoves(*state, request, deadline));
   reconciler_.Kick();
   // A repeated call waits too: an earlier assignment may not be carried out yet.
   const std::set<uint32_t> slots(request.slots().begin(), request.slots().end());
   return WaitForGroup(gid, deadline, "does not serve the slots yet",
                       [&](const metalog::State& now) { return !AssignsAnyOf(now, gid, slots); });
-}
-
-absl::Status Operations::Assign(const metalog::State& state, const metapb::MoveRequest& request,
-                                SteadyTime deadline) {
-  const shard::SlotGroups owners = AssignedGroups(state);
-  for (uint32_t slot : request.slots()) {
-    if (owners[slot] == 0 || owners[slot] == request.gid()) continue;
-    const absl::Status why = CheckMovesLevel(state);
-    return absl::Status(why.code(), fmt::format("slot {} belongs to group {}, and {}", slot,
-                                                owners[slot], std::string(why.message())));
-  }
-  metalog::Command command;
-  command.mutable_assign_slots()->set_gid(request.gid());
-  command.mutable_assign_slots()->mutable_slots()->CopyFrom(request.slots());
-  return log_.Propose(command, deadline).status();
 }
 
 absl::Status Operations::StartMoves(const metalog::State& state, const metapb::MoveRequest& request,
@@ -154,7 +135,6 @@ absl::Status Operations::ListCrossSlot(const metapb::ListCrossSlotRequest& reque
 absl::Status Operations::ForgetCommands(const metapb::ForgetCommandsRequest& request,
                                         SteadyTime deadline) {
   KDB_ASSIGN_OR_RETURN(const StatePtr state, Fresh(request.cluster_id(), deadline));
-  // This also keeps the command out of a log whose members may not know it.
   if (state->remembered_commands().empty()) return absl::OkStatus();
   metalog::Command command;
   *command.mutable_forget_commands()->mutable_names() = request.commands();
@@ -165,7 +145,9 @@ absl::Status Operations::ReportProxy(const metapb::ReportProxyRequest& request,
                                      metapb::ReportProxyReply* reply) {
   KDB_RETURN_IF_ERROR(Admit(request.cluster_id()));
   *reply = reports_.proxies.ReplyTo(request.proxy());
-  return reports_.proxies.Record(request);
+  // A proxy below the floor is recorded too, so that it holds back the finalization.
+  KDB_RETURN_IF_ERROR(reports_.proxies.Record(request));
+  return shard::CheckRelease("this proxy", /*gid=*/1, request.known_apply_level());
 }
 
 absl::Status Operations::LogMoved(const metapb::ReportRequest& request, SteadyTime deadline) {
@@ -175,18 +157,6 @@ absl::Status Operations::LogMoved(const metapb::ReportRequest& request, SteadyTi
   KDB_RETURN_IF_ERROR(log_.Propose(command, deadline).status());
   if (hub_.Latest()->catalog().moves().empty()) reconciler_.Kick();
   return absl::OkStatus();
-}
-
-absl::Status Operations::CheckMovesLevel(const metalog::State& state) const {
-  if (LevelOf(state.catalog()) >= kMovesLevel) return absl::OkStatus();
-  if (log_.ReachableLevel() < kMovesLevel) {
-    return absl::FailedPreconditionError(
-        "slots cannot move while a meta server runs an older release: upgrade all of them; nothing "
-        "was changed");
-  }
-  return absl::UnavailableError(
-      "slots cannot move until every meta server has told the leader which release it runs: check "
-      "that all of them are up");
 }
 
 absl::Status Operations::AwaitReports(SteadyTime deadline,

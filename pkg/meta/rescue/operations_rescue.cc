@@ -1,26 +1,14 @@
 // The calls of a rescue (proto/rescue.proto).
 #include "pkg/base/status.h"
-#include "pkg/meta/apply_levels.h"
 #include "pkg/meta/catalog_rules.h"
 #include "pkg/meta/operations.h"
 #include "pkg/meta/rescue/rescue_rules.h"
 
 namespace kdb::meta {
-namespace {
-
-absl::Status CheckRescueLevel(const catalog::Catalog& catalog) {
-  if (LevelOf(catalog) >= kRescueLevel) return absl::OkStatus();
-  return absl::FailedPreconditionError(
-      "a quorum-loss recovery needs release 0.7.0 on every meta server: upgrade them, and replace "
-      "or remove one that is gone for good (kdbctl member); nothing was changed");
-}
-
-}  // namespace
 
 absl::Status Operations::SurveyRescue(const rescuepb::SurveyRequest& request, SteadyTime deadline,
                                       rescuepb::SurveyReply* reply) {
   KDB_ASSIGN_OR_RETURN(const StatePtr state, Fresh(request.cluster_id(), deadline));
-  KDB_RETURN_IF_ERROR(CheckRescueLevel(state->catalog()));
   *reply->mutable_catalog() = state->catalog();
   reports_.proxies.FillSurvey(log_.leadership().term, *reply);
   for (const rescuepb::HeardGroup& heard : reports_.groups.Heard()) *reply->add_groups() = heard;
@@ -30,7 +18,6 @@ absl::Status Operations::SurveyRescue(const rescuepb::SurveyRequest& request, St
 absl::Status Operations::StepRescue(const rescuepb::StepRequest& request, SteadyTime deadline,
                                     rescuepb::StepReply* reply) {
   KDB_ASSIGN_OR_RETURN(const StatePtr state, Fresh(request.cluster_id(), deadline));
-  KDB_RETURN_IF_ERROR(CheckRescueLevel(state->catalog()));
   KDB_RETURN_IF_ERROR(
       CheckSilent(request.step().abandon(), state->catalog(), reports_.groups.Heard()));
   metalog::Command command;

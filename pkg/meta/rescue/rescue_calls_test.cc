@@ -43,26 +43,17 @@ TEST(RescueCallsTest, AGroupThatReportsIsNotAbandoned) {
   EXPECT_EQ(CheckSilent(step, {}, heard), absl::OkStatus());
 }
 
-TEST(RescueCallsTest, ASurveyTellsOlderProxiesFromNewOnes) {
+TEST(RescueCallsTest, ASurveyHasTheProxiesCatalogVersions) {
   TestCluster cluster(1);
   cluster.Bootstrap();
   metapb::ReportProxyRequest report;
   report.set_proxy("a");
-  ASSERT_EQ(cluster.client().ReportProxy(report, kPatience).status(), absl::OkStatus());
-  report.set_proxy("b");
-  report.set_catalog_version(0);
+  report.set_known_apply_level(shard::kFloor.groups);
+  report.set_catalog_version(7);
   ASSERT_EQ(cluster.client().ReportProxy(report, kPatience).status(), absl::OkStatus());
   const rescuepb::SurveyReply reply = cluster.client().SurveyRescue(kPatience).value();
-  ASSERT_EQ(reply.proxies_size(), 2);
-  EXPECT_FALSE(reply.proxies(0).has_catalog_version());
-  EXPECT_TRUE(reply.proxies(1).has_catalog_version());
-}
-
-TEST(RescueCallsTest, AnOlderMetaServerRefuses) {
-  TestCluster cluster(1, kUsersLevel);
-  cluster.Bootstrap();
-  EXPECT_THAT(std::string(cluster.client().SurveyRescue(kPatience).status().message()),
-              HasSubstr("0.7.0 on every meta server"));
+  ASSERT_EQ(reply.proxies_size(), 1);
+  EXPECT_EQ(reply.proxies(0).catalog_version(), 7u);
 }
 
 }  // namespace

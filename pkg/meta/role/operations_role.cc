@@ -1,12 +1,9 @@
 // The calls about a cluster's role: demotion, promotion, and the reports that go with them.
-#include <fmt/format.h>
-
 #include "pkg/base/status.h"
 #include "pkg/meta/catalog_rules.h"
 #include "pkg/meta/operations.h"
 #include "pkg/meta/role/role_rules.h"
 #include "pkg/shard/cluster_role.h"
-#include "pkg/shard/feature_versions.h"
 
 namespace kdb::meta {
 namespace {
@@ -29,12 +26,6 @@ absl::Status MakeIdsCanonical(catalog::RoleStep& step) {
 absl::Status Operations::ChangeRole(const metapb::ChangeRoleRequest& request, SteadyTime deadline,
                                     metapb::ChangeRoleReply* reply) {
   KDB_ASSIGN_OR_RETURN(const StatePtr state, Fresh(request.cluster_id(), deadline));
-  if (LevelOf(state->catalog()) < kRoleLevel) {
-    return absl::FailedPreconditionError(
-        fmt::format("a cluster cannot be demoted or be a standby until the upgrade to {} is "
-                    "finalized: see kdbctl upgrade status; nothing was changed",
-                    shard::kFinalized.release));
-  }
   metalog::Command command;
   catalog::RoleStep& step = *command.mutable_role() = request.step();
   step.DiscardUnknownFields();

@@ -47,11 +47,11 @@ TEST(RoleCallsTest, AFenceNeedsNoReport) {
   EXPECT_TRUE(fenced.value().demotion().fenced());
 }
 
-TEST(RoleCallsTest, AnUpgradeMustBeFinalizedFirst) {
-  TestCluster cluster(1, shard::kPreviousRelease.meta);
+TEST(RoleCallsTest, ADemotionNeedsNoFinalization) {
+  TestCluster cluster(1, shard::kFloor.meta);
   cluster.Bootstrap();
-  const absl::Status status = cluster.client().ChangeRole(DemotionFor(""), kPatience).status();
-  EXPECT_THAT(std::string(status.message()), HasSubstr("until the upgrade to 0.10.0 is finalized"));
+  const auto demoted = cluster.client().ChangeRole(DemotionFor(kOtherClusterId, true), kPatience);
+  EXPECT_TRUE(demoted.value().has_demotion());
 }
 
 TEST(RoleCallsTest, TheListingHasTheReplayersReport) {

@@ -90,8 +90,6 @@ absl::Status CheckMayJoin(rpc::AdminCalls& admin, const catalog::Catalog& catalo
                           const std::vector<std::string>& addresses) {
   constexpr std::chrono::milliseconds kTimeout{500};
   const shard::FeatureVersions needed = shard::ReleaseAtMeta(catalog.apply_level());
-  // Servers before 0.9.0 do not report what they support.
-  if (needed.meta < shard::kRelease09.meta) return absl::OkStatus();
   const auto replies = admin.Status(addresses, kTimeout);
   for (size_t i = 0; i < addresses.size(); ++i) {
     if (!replies[i].ok() || replies[i]->version().empty()) continue;

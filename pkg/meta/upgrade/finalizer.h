@@ -29,6 +29,11 @@ struct FinalizerOptions {
   std::optional<std::chrono::milliseconds> after = std::chrono::hours(1);
 };
 
+// Until its first group registers, a cluster has no data that a rollback would keep.
+inline bool IsNewCluster(const catalog::Catalog& catalog) {
+  return catalog.groups().empty() && catalog.retired().empty();
+}
+
 // FAILED_PRECONDITION if a server that is to join group `gid` is too old for the cluster's data.
 // A silent server passes, because the join itself reports that server.
 absl::Status CheckMayJoin(rpc::AdminCalls& admin, const catalog::Catalog& catalog, uint64_t gid,
@@ -66,7 +71,7 @@ class Finalizer {
   struct Survey {
     std::optional<metapb::UpgradeStatus> obstacle;
     // The newest versions that a shard group has in force.
-    shard::FeatureVersions of_groups = shard::kRelease08;
+    shard::FeatureVersions of_groups = shard::kFloor;
     // The newest versions that all meta servers are known to support.
     shard::FeatureVersions of_meta_servers = shard::kFinalized;
     uint64_t wait_ms = 0;

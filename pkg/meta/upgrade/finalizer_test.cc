@@ -58,7 +58,7 @@ class FinalizerTest : public ::testing::Test {
  protected:
   explicit FinalizerTest(const FinalizerOptions& options = {})
       : finalizer_(options, proxies_, servers_, clock_, obs::NullLogger(), metrics_) {
-    catalog_.set_apply_level(shard::kRelease08.meta);
+    catalog_.set_apply_level(shard::kFloor.meta);
     Add(*catalog_.mutable_meta(), "meta:1");
     catalog::Group& group = *catalog_.add_groups();
     group.set_gid(1);
@@ -165,7 +165,7 @@ TEST_F(FinalizerTest, ACallAsksAnewAndNamesTheMember) {
   EXPECT_THAT(Check().ToString(), HasSubstr("(kv:1) is down: another data directory"));
   Start("kv:1").set_role("quarantined");
   EXPECT_THAT(Check().ToString(), HasSubstr("(kv:1) is quarantined"));
-  Start("kv:1").set_known_apply_level(shard::kRelease08.groups);
+  Start("kv:1").set_known_apply_level(shard::kFloor.groups);
   EXPECT_THAT(Check().ToString(), HasSubstr("(kv:1) runs an older release"));
 }
 
@@ -201,13 +201,12 @@ TEST_F(FinalizerTest, AGroupAtTheNewVersionEndsTheWaitOnceMetaIsNew) {
 }
 
 TEST_F(FinalizerTest, AClusterOfThePreviousReleaseWaitsLikeAnyOther) {
-  catalog_.set_apply_level(shard::kRelease09.meta);
-  Start("kv:1").set_apply_level(shard::kRelease09.groups);
-  Start("kv:2").set_known_apply_level(shard::kRelease09.groups);
+  Start("kv:1").set_apply_level(shard::kFloor.groups);
+  Start("kv:2").set_known_apply_level(shard::kFloor.groups);
   EXPECT_FALSE(StepAfter(minutes(60)));
   EXPECT_EQ(Shown().state(), UpgradeStatus::OLD_SERVER);
   Start("kv:2");
-  ReportProxy("old", shard::kRelease09.groups);
+  ReportProxy("old", shard::kFloor.groups);
   EXPECT_FALSE(StepAfter({}));
   EXPECT_EQ(Shown().state(), UpgradeStatus::OLD_PROXY);
   EXPECT_FALSE(StepAfter(minutes(60)));
@@ -215,11 +214,9 @@ TEST_F(FinalizerTest, AClusterOfThePreviousReleaseWaitsLikeAnyOther) {
   EXPECT_EQ(StepAfter(minutes(60)), shard::kFinalized.meta);
 }
 
-TEST_F(FinalizerTest, MetaFollowsAGroupThatIsAheadOnlyToThatGroupsRelease) {
+TEST_F(FinalizerTest, AnotherDirectorysVersionDoesNotEndTheWait) {
   shardpb::StatusReply& ahead = Start("kv:1");
-  ahead.set_apply_level(shard::kRelease09.groups);
-  ahead.set_known_apply_level(shard::kRelease09.groups);
-  EXPECT_EQ(StepAfter({}), shard::kRelease09.meta);
+  ahead.set_apply_level(shard::kFinalized.groups);
   ahead.set_uuid("another");
   EXPECT_FALSE(StepAfter({}));
 }
@@ -234,7 +231,7 @@ TEST_F(FinalizerTest, SurveysEndWithTheFinalizationAndALateGroupIsNamed) {
   EXPECT_EQ(Shown().state(), UpgradeStatus::FINALIZED);
   metapb::GroupUsage late;
   late.set_gid(1);
-  late.set_apply_level(shard::kRelease08.groups);
+  late.set_apply_level(shard::kFloor.groups);
   EXPECT_THAT(finalizer_.Status(catalog_, {late}).text(), HasSubstr("group 1 has not reached"));
 }
 
@@ -262,22 +259,20 @@ TEST_F(FinalizerTest, TheLongestWaitOfAllMetaServersCounts) {
 }
 
 TEST_F(FinalizerTest, AServerMayJoinWhileItsReleaseReadsTheData) {
-  Start("kv:3").set_version("0.10.0");
+  Start("kv:3").set_version("0.11.0");
   shardpb::StatusReply& older = Start("kv:4");
-  older.set_version("0.8.0");
-  older.clear_known_apply_level();
+  older.set_version("0.9.0");
+  older.set_known_apply_level(shard::kFloor.groups - 1);
   shardpb::StatusReply& old = Start("kv:5");
-  old.set_version("0.9.0");
-  old.set_known_apply_level(shard::kRelease09.groups);
-  EXPECT_EQ(CheckMayJoin(servers_, catalog_, 2, {"kv:3", "kv:4", "kv:5"}), absl::OkStatus());
-  catalog_.set_apply_level(shard::kRelease09.meta);
+  old.set_version("0.10.0");
+  old.set_known_apply_level(shard::kFloor.groups);
   EXPECT_EQ(CheckMayJoin(servers_, catalog_, 2, {"kv:3", "kv:5"}), absl::OkStatus());
   EXPECT_THAT(CheckMayJoin(servers_, catalog_, 2, {"kv:3", "kv:4"}).ToString(),
-              HasSubstr("kv:4 runs release 0.8.0, and a member of group 2 needs 0.9.0"));
+              HasSubstr("kv:4 runs release 0.9.0, and a member of group 2 needs 0.10.0"));
   catalog_.set_apply_level(shard::kFinalized.meta);
   EXPECT_EQ(CheckMayJoin(servers_, catalog_, 2, {"kv:3", "silent:1"}), absl::OkStatus());
   EXPECT_THAT(CheckMayJoin(servers_, catalog_, 2, {"kv:3", "kv:5"}).ToString(),
-              HasSubstr("kv:5 runs release 0.9.0, and a member of group 2 needs 0.10.0"));
+              HasSubstr("kv:5 runs release 0.10.0, and a member of group 2 needs 0.11.0"));
 }
 
 class ManualFinalizerTest : public FinalizerTest {

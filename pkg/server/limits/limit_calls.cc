@@ -4,7 +4,6 @@
 
 #include <utility>
 
-#include "pkg/base/apply_levels.h"
 #include "pkg/base/size_text.h"
 #include "pkg/base/status.h"
 #include "pkg/kv/limits/database_meter.h"
@@ -122,10 +121,6 @@ void SetLimit(const kv::ShardState& state, Proposer& proposer, const limitspb::S
   const auto now =
       DescribeDatabase(state, request.gid(), number, /*estimate=*/true, change.max_bytes());
   if (!now.ok()) return done(now.status());
-  if (state.stats().apply_level < entry.level()) {
-    return done(absl::UnimplementedError(
-        fmt::format("this limit needs feature version {}", entry.level())));
-  }
   if (state.stats().role.demoted()) {
     return done(
         absl::InvalidArgumentError("the cluster is demoted: set the limit at its successor"));

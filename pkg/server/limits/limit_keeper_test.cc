@@ -17,12 +17,12 @@ class LimitKeeperTest : public ::testing::Test {
   static constexpr uint64_t kLimit = 1 << 20;
   static constexpr shard::Slot kSlot = shard::SlotOfDatabase(2);
 
-  explicit LimitKeeperTest(uint32_t level = kLimitLevel) {
+  LimitKeeperTest() {
     proposer_.SetNode(&node_, node_.state.get());
     proposer_.SetVoters({1});
     proposer_.StartLeading(1, 0);
     Log(kv::EntryKind::kOpenSession, {});
-    Log(kv::EntryKind::kRaiseLevel, kv::EncodeRaiseLevel(level));
+    Log(kv::EntryKind::kRaiseLevel, kv::EncodeRaiseLevel(kv::kApplyLevel));
     Log(kv::EntryKind::kOwnSlots, kv::EncodeOwnSlots({{kSlot}, 1, 1}));
   }
 
@@ -162,7 +162,6 @@ TEST_F(LimitKeeperTest, ASurprisingChangeNeedsAConfirmation) {
 }
 
 TEST_F(LimitKeeperTest, ADatabaseWithAnEventStreamMayOnlyRefuseWrites) {
-  Log(kv::EntryKind::kRaiseLevel, kv::EncodeRaiseLevel(kEventStreamLevel));
   ASSERT_EQ(Run({"kdb.setstreamrule", "events"}), "+OK\r\n");
   const absl::Status refusal = Set(kLimit, /*evicts=*/true, /*confirmed=*/true).status();
   EXPECT_TRUE(absl::IsInvalidArgument(refusal));
@@ -182,17 +181,6 @@ TEST_F(LimitKeeperTest, RefusesDatabase0AndThoseOfOtherGroups) {
   EXPECT_TRUE(absl::IsInvalidArgument(Set(kLimit, true, true, 0).status()));
   EXPECT_TRUE(absl::IsInvalidArgument(Set(kLimit, true, true, 258).status()));
   EXPECT_TRUE(absl::IsUnavailable(Set(kLimit, true, true, 3).status()));
-}
-
-class OlderLimitKeeperTest : public LimitKeeperTest {
- protected:
-  OlderLimitKeeperTest() : LimitKeeperTest(kLimitLevel - 1) {}
-};
-
-TEST_F(OlderLimitKeeperTest, LogsNothingBelowItsLevel) {
-  node_.log.clear();
-  EXPECT_TRUE(absl::IsUnimplemented(Set(kLimit, false).status()));
-  EXPECT_TRUE(node_.log.empty());
 }
 
 }  // namespace

@@ -11,7 +11,7 @@
 namespace kdb::server {
 namespace {
 
-// It never says UNIMPLEMENTED, which clients take for an older release.
+// It never says UNIMPLEMENTED, which clients of 0.10.0 take for an older release.
 absl::Status CheckSettledLeader(member::GroupMember* member, const std::string& cluster_id,
                                 uint64_t gid) {
   if (member == nullptr) return absl::UnavailableError("no member runs on this server");

@@ -6,7 +6,6 @@
 #include <cstdlib>
 #include <utility>
 
-#include "pkg/base/apply_levels.h"
 #include "pkg/base/mutant.h"
 #include "pkg/base/shortage.h"
 #include "pkg/kv/time_crossing.h"
@@ -88,12 +87,6 @@ Clock::Duration MoveAttempt::Silence() const {
 void MoveAttempt::Ask() {
   wire::Import question = NewImport(wire::ImportKind::kBegin);
   question.slots.clear();
-  // The first question has no clock, so that a target of an earlier release can name its level.
-  if (!clock_ && question.level >= kClockLevel) {
-    clock_ = wire::SourceClock{.right_from_ms = parts_.source.Calendar().right_from_ms()};
-  } else {
-    phase_ = Phase::kComparing;
-  }
   Send(question);
 }
 
@@ -103,7 +96,7 @@ void MoveAttempt::Export() {
     phase_ = Phase::kPasses;
     parts_.source.state().dirty().Start(portion_.slots, portion_.shared_sent);
     wire::Import begin = NewImport(wire::ImportKind::kBegin);
-    if (pad_) pad_->AddToBegin(begin);
+    pad_.value().AddToBegin(begin);
     Send(begin);
     StartPass();
   });
@@ -259,13 +252,14 @@ void MoveAttempt::Seal() {
     const kv::SlotCounts& counts = (*slots->counts)[slot];
     seal_.counts.push_back({counts.keys, counts.expires, counts.deletion});
   }
-  if (pad_ && !pad_->AddToSeal(parts_.source.state().stats().hold, seal_)) {
+  kv::MovePad& pad = pad_.value();
+  if (!pad.AddToSeal(parts_.source.state().stats().hold, seal_)) {
     return Finish(
         Obstacle{Progress::SOURCE, "a new attempt, because the expiry pause has changed"});
   }
-  if (pad_ && pad_->lag_to_await().count() > 0) {
+  if (pad.lag_to_await().count() > 0) {
     in_freeze_.Renew();
-    parts_.executor.PostAfter(freeze_limit_ + pad_->lag_to_await(),
+    parts_.executor.PostAfter(freeze_limit_ + pad.lag_to_await(),
                               in_freeze_.Guard([this] { OnMissedFreeze(); }));
   }
   phase_ = Phase::kSealed;
@@ -277,28 +271,16 @@ void MoveAttempt::Seal() {
 // After a jump of either log time, a new attempt measures the lead again, and the slots are served
 // meanwhile.
 void MoveAttempt::OnSealed(int64_t sent_ms, int64_t target_ms) {
-  if (!pad_) return AwaitAddedTime(target_ms);
-  const std::optional<std::chrono::milliseconds> pause = pad_->PauseAfterSeal(sent_ms, target_ms);
+  kv::MovePad& pad = pad_.value();
+  const std::optional<std::chrono::milliseconds> pause = pad.PauseAfterSeal(sent_ms, target_ms);
   if (!pause) return HandOver();
-  const bool jumped = *pause > pad_->lag_to_await() + freeze_limit_ / 2;
-  if (pad_->outgrown() || (jumped && !KDB_MUTANT(jump_prolongs_freeze))) {
+  const bool jumped = *pause > pad.lag_to_await() + freeze_limit_ / 2;
+  if (pad.outgrown() || (jumped && !KDB_MUTANT(jump_prolongs_freeze))) {
     return Finish(Obstacle{
         Progress::TARGET,
         fmt::format("group {}, whose clock or delay has changed during the attempt", portion_.to)});
   }
   parts_.executor.PostAfter(*pause, in_freeze_.Guard([this] { Send(seal_); }));
-}
-
-// The target raises its log time to the converted time of the seal. If the conversion adds time,
-// the target gets ahead of the source, and the next round raises the source too. Both groups would
-// run further ahead with each portion. So the source waits until the added time has passed.
-void MoveAttempt::AwaitAddedTime(int64_t target_ms) {
-  const std::chrono::milliseconds excess(
-      std::min(seal_.log_time_ms - target_ms, shift_ms_.value_or(0)));
-  if (excess.count() <= 0) return HandOver();
-  // `max_skew` bounds the wait. The freeze limit does not, because a new seal would wait again.
-  phase_ = Phase::kHandingOver;
-  parts_.executor.PostAfter(excess, lifetime_.Guard([this] { HandOver(); }));
 }
 
 void MoveAttempt::HandOver() {
@@ -313,12 +295,12 @@ wire::Import MoveAttempt::NewImport(wire::ImportKind kind) const {
                       .attempt = attempt_,
                       .level = stats.apply_level,
                       .slots = portion_.slots};
-  if (clock_ && kind != wire::ImportKind::kPut) {
+  if (kind != wire::ImportKind::kPut) {
     // The stats can lag a moment behind the applied index that AwaitNoted has seen.
     import.log_time_ms = parts_.source.state().applied_log_time_ms();
     import.expired_until_ms = stats.hold.ExpiredUntil(import.log_time_ms);
-    import.clock = clock_;
-    import.clock->held_since_ms = kv::HeldSince(stats.hold, import.log_time_ms);
+    import.clock = {.right_from_ms = right_from_ms_,
+                    .held_since_ms = kv::HeldSince(stats.hold, import.log_time_ms)};
   }
   return import;
 }
@@ -341,25 +323,21 @@ void MoveAttempt::OnAnswer(const absl::StatusOr<routing::ImportSender::Answer>& 
   if (!answer.ok()) return Finish(ObstacleAtTarget(portion_.to, answer.status()));
   pacer_.Observe(now, parts_.source.state().stats().rev + answer->rev);
   const int64_t target_ms = answer->log_time_ms;
-  if (phase_ == Phase::kAsking) {
-    target_lead_ms_ = target_ms - sent_ms;
-    return Ask();
-  }
+  const bool asked = phase_ == Phase::kAsking;
   // The question's delay would become part of the pad, and so of the freeze.
-  if (phase_ == Phase::kComparing && clock_ && took > 2 * portion_.margin &&
-      ++slow_answers_ < kMostSlowAnswers) {
-    return Ask();
-  }
+  if (asked && took > 2 * portion_.margin && ++slow_answers_ < kMostSlowAnswers) return Ask();
   const int64_t expected_ms = target_ms + skew_ms_;
   const int64_t behind_ms =
       std::max(sent_ms, std::min(expected_ms, parts_.source.LogNowMs())) - expected_ms;
-  if (phase_ == Phase::kComparing && clock_ && std::abs(behind_ms) <= kv::kMaxWallSkewMs) {
-    NoteTargetTime(sent_ms, target_ms, behind_ms);
-  } else if (std::abs(behind_ms) > parts_.options.max_skew.count()) {
+  if (std::abs(behind_ms) > (asked ? kv::kMaxWallSkewMs : parts_.options.max_skew.count())) {
     return FinishForClocks(behind_ms + skew_ms_);
   }
-  if (phase_ == Phase::kComparing) return Export();
-  if (!shift_ms_) shift_ms_ = target_lead_ms_ + parts_.source.LogNowMs() - target_ms;
+  if (asked) {
+    // An offset would shift all times. A pad leaves the distant ones exact.
+    pad_.emplace(sent_ms, target_ms, portion_.margin);
+    skew_ms_ = behind_ms;
+    return Export();
+  }
   if (HoldsBack() && in_flight_ == 0 && !pass_->done()) {
     return parts_.executor.PostAfter(
         std::min<Clock::Duration>(pacer_.RestAfter(took), kLongestPause),
@@ -367,16 +345,6 @@ void MoveAttempt::OnAnswer(const absl::StatusOr<routing::ImportSender::Answer>& 
   }
   if (phase_ == Phase::kPasses || phase_ == Phase::kLastPass) return Pump();
   if (phase_ == Phase::kSealed && in_flight_ == 0) OnSealed(sent_ms, target_ms);
-}
-
-// An offset would shift all times. A pad leaves the distant ones exact.
-void MoveAttempt::NoteTargetTime(int64_t sent_ms, int64_t target_ms, int64_t behind_ms) {
-  if (parts_.source.state().stats().apply_level < kOwnTimeLevel) {
-    clock_.value().offset_ms = -behind_ms;
-    return;
-  }
-  pad_.emplace(sent_ms, target_ms, portion_.margin);
-  skew_ms_ = behind_ms;
 }
 
 void MoveAttempt::FinishForClocks(int64_t behind_ms) {

@@ -102,7 +102,6 @@ class MoveAttempt {
  private:
   enum class Phase : uint8_t {
     kAsking,
-    kComparing,
     kPasses,
     kFreezing,
     kLastPass,
@@ -135,17 +134,13 @@ class MoveAttempt {
   void AwaitLoans(Clock::Duration pause);
   void AwaitNoted(raft::Index index, Clock::Duration pause);
   void Seal();
-  // `target_ms` is the target's answer to the seal, in the source's log time. AwaitAddedTime is
-  // for an attempt without a pad.
+  // `target_ms` is the target's answer to the seal, in the source's log time.
   void OnSealed(int64_t sent_ms, int64_t target_ms);
-  void AwaitAddedTime(int64_t target_ms);
   void HandOver();
 
   wire::Import NewImport(wire::ImportKind kind) const;
   // The target's time is `behind_ms` before the source's, or after it if that is negative.
   void FinishForClocks(int64_t behind_ms);
-  // Takes the answer to the last question.
-  void NoteTargetTime(int64_t sent_ms, int64_t target_ms, int64_t behind_ms);
   void Send(const wire::Import& import);
   void OnAnswer(const absl::StatusOr<routing::ImportSender::Answer>& answer, int64_t sent_ms);
   void Log(kv::MoveStep::Kind kind, absl::AnyInvocable<void(raft::Index)> then);
@@ -162,15 +157,11 @@ class MoveAttempt {
   Phase phase_ = Phase::kAsking;
   raft::Index attempt_ = 0;      // the index of its first export, by which the target knows it
   raft::Index last_export_ = 0;  // by which the source knows it
-  std::optional<wire::SourceClock> clock_;  // nullopt: the target converts no times
-  std::optional<kv::MovePad> pad_;          // nullopt below kOwnTimeLevel
-  int64_t skew_ms_ = 0;  // with a pad: the target's answers were this far behind at first
+  const int64_t right_from_ms_ = parts_.source.Calendar().right_from_ms();
+  std::optional<kv::MovePad> pad_;  // nullopt while it asks
+  int64_t skew_ms_ = 0;             // the target's answers were this far behind at first
   int slow_answers_ = 0;
   wire::Import seal_;  // the last one
-  // For an attempt without a pad. These two estimates include the time that the ops were on their
-  // way.
-  int64_t target_lead_ms_ = 0;       // of the target's log time, unconverted
-  std::optional<int64_t> shift_ms_;  // what the conversion adds to a time; known after the begin
   std::optional<kv::PassReader> pass_;
   int passes_ = 0;
   MovePacer pacer_;

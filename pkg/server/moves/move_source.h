@@ -44,7 +44,8 @@ class MoveSource {
   virtual ~MoveSource() = default;
 
   virtual kv::ShardState& state() = 0;
-  // The term in which this member leads and has applied all entries of earlier terms; 0: none.
+  // The term in which this member leads, has applied all entries of earlier terms, and has reached
+  // the floor; 0: none.
   virtual raft::Term SettledTerm() const = 0;
   // `done` gets the entry's result, on any thread.
   virtual void ProposeStep(const kv::MoveStep& step, raftnode::ProposeDone done) = 0;

@@ -77,7 +77,7 @@ void Mover::Look() {
                         .table = *table_,
                         .ownership = *slots->ownership,
                         .acknowledged = acknowledged_};
-  if (parts_.source.state().stats().apply_level >= kMoveLevel) Act(facts, *slots);
+  Act(facts, *slots);
   Report(facts, *slots->counts);
   if (!reported_moves_ && attempt_ == nullptr && !announcing_since_) RetireSender();
 }
@@ -313,9 +313,7 @@ void Mover::FillProgress(const MoveId& id, metapb::MoveProgress& progress) {
   Clock::Duration silence = attempted ? attempt_->Silence() : Clock::Duration::zero();
   if (id == unannounced_ && announcing_since_) silence = now - *announcing_since_;
   Obstacle obstacle = attempted && attempt_->exported() ? attempt_->obstacle() : history.obstacle;
-  if (parts_.source.state().stats().apply_level < kMoveLevel) {
-    obstacle = ObstacleAtTarget(parts_.gid, absl::UnimplementedError(""));
-  } else if (IsAbandoned(id.second)) {
+  if (IsAbandoned(id.second)) {
     obstacle = {metapb::MoveProgress::TARGET,
                 fmt::format("the quorum-loss recovery of group {}", id.second)};
   } else if (silence > kNoticeableSilence) {

@@ -25,15 +25,14 @@ class FakeGroup final : public MoveSource {
  public:
   static constexpr std::chrono::milliseconds kCommitTime{1};
 
-  FakeGroup(testing::SimLoop& loop, uint64_t gid, uint32_t level = kv::kApplyLevel)
-      : clock(loop, 1'700'000'000'000), loop_(loop) {
+  FakeGroup(testing::SimLoop& loop, uint64_t gid) : clock(loop, 1'700'000'000'000), loop_(loop) {
     catalog::BirthCertificate birth;
     birth.set_gid(gid);
     birth.add_hash_seed(1);
     birth.add_hash_seed(2);
     birth.add_members()->set_id(1);
     state_ = kv::ShardState::Open({}, birth, *engine, metrics).value();
-    Apply(kv::EntryKind::kRaiseLevel, kv::EncodeRaiseLevel(level));
+    Apply(kv::EntryKind::kRaiseLevel, kv::EncodeRaiseLevel(kv::kApplyLevel));
     session_ = LoadLittle<uint64_t>(Apply(kv::EntryKind::kOpenSession, {}).view().data());
   }
 
@@ -172,12 +171,10 @@ class FakeLink final : public routing::ShardLink {
 // Three groups; group 1 owns all slots. The fixture plays meta.
 class MoverTest : public ::testing::Test, private routing::ShardLinkFactory {
  protected:
-  explicit MoverTest(const MoverOptions& options = {.portion_slots = 2,
-                                                    .op_bytes = 300,
-                                                    .freeze_records = 3},
-                     uint32_t level = kv::kApplyLevel) {
+  explicit MoverTest(const MoverOptions& options = {
+                         .portion_slots = 2, .op_bytes = 300, .freeze_records = 3}) {
     for (uint64_t gid : {1, 2, 3}) {
-      groups_[gid] = std::make_unique<FakeGroup>(loop_, gid, level);
+      groups_[gid] = std::make_unique<FakeGroup>(loop_, gid);
       catalog::Group& listed = *catalog_.add_groups();
       listed.set_gid(gid);
       listed.set_state(catalog::Group::JOINED);

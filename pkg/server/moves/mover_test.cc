@@ -2,7 +2,6 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "pkg/base/apply_levels.h"
 #include "pkg/server/moves/mover_fixture_test.h"
 
 namespace kdb::server {
@@ -157,38 +156,6 @@ TEST_F(MoverTest, AJumpDuringAnAttemptEndsItAndDoesNotSpread) {
   EXPECT_LE(group(2).state().stats().log_time_ms, group(2).LogNowMs());
   loop_.RunFor(std::chrono::milliseconds(50));
   EXPECT_EQ(group(1).Run({"SET", "a", "served"}), "+OK\r\n");
-}
-
-// Below kOwnTimeLevel, moves and rounds lift log times.
-class LiftingMoverTest : public MoverTest {
- protected:
-  LiftingMoverTest() : MoverTest({}, kOwnTimeLevel - 1) {}
-};
-
-// The source's jump stands for a round, which lifts it towards the target. The second wait is
-// longer than the limit of a freeze.
-TEST_F(LiftingMoverTest, ASourceThatCatchesUpDoesNotLiftTheTarget) {
-  group(2).clock.JumpWall(900);
-  for (const auto& [key, jump_ms] : {std::pair("a", 200), std::pair("b", 700)}) {
-    group(1).Run({"SET", key, "1"});
-    Before(group(1), Kind::kFreeze, [this, ms = jump_ms] { group(1).clock.JumpWall(ms); });
-    Plan(2, {key});
-    const shard::Slot slot = shard::SlotOf(key);
-    ASSERT_TRUE(RunUntil([&] { return group(2).StateOf(slot) == SlotState::kOwned; })) << key;
-    EXPECT_LE(group(2).state().stats().log_time_ms, group(2).LogNowMs()) << key;
-    ASSERT_TRUE(RunToTheEnd()) << key;
-  }
-  EXPECT_EQ(Counted("kdb_move_attempts_given_up_total"), 0);
-}
-
-TEST_F(LiftingMoverTest, ATargetThatLagsIsLiftedWithoutAWait) {
-  group(1).clock.JumpWall(400);
-  int64_t frozen_ms = 0;
-  Before(group(1), Kind::kFreeze, [&] { frozen_ms = group(1).LogNowMs(); });
-  Plan(2, {"a"});
-  ASSERT_TRUE(RunUntil([this] { return group(2).StateOf(kSlotOfA) == SlotState::kOwned; }));
-  EXPECT_LT(group(1).LogNowMs() - frozen_ms, 50);
-  EXPECT_GE(group(2).state().stats().log_time_ms, frozen_ms);
 }
 
 TEST_F(MoverTest, StopsAtASlotWhoseRecordsAreMissing) {
