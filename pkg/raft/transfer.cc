@@ -107,8 +107,7 @@ Vitals Core::BestBeside(NodeId member) const {
   return best;
 }
 
-// A follower that has acknowledged entries without vitals runs an older release, and counts as
-// quicker.
+// A follower that has acknowledged entries, but has no recent vitals, counts as quicker.
 bool Core::MaybeStepDown() {
   const auto quicker = [this](const Progress& p) {
     if (!p.vitals) return p.match() != 0;

@@ -92,8 +92,8 @@ enum class MessageType : uint8_t {
   // index = last durable match, or the rejected index with reject, hint_index, hint_term.
   kAppendReply,
   // commit = min(match, leader's commit); context = newest read batch; hint_index = match;
-  // conf_known: as Raft::conf_known says of `commit`; index = the leader's commit, or 0 from an
-  // earlier release; reject: the leader has not applied the first entry of its term yet.
+  // conf_known: as Raft::conf_known says of `commit`; index = the leader's commit;
+  // reject: the leader has not applied the first entry of its term yet.
   kHeartbeat,
   // context, hint_index echoed; index = end of its log: below hint_index, acknowledged data was
   // lost; reject: it could not campaign now.
@@ -175,7 +175,7 @@ struct Message {
   // leader has the sender's anchor: an earlier leader's reading, plus the time since.
   LogTimeReading log_time = {};
   // The kHeartbeat of a tick has the best figures of the other members. Its reply and kTransferTo
-  // have the sender's own. Releases before 0.9.0 send none.
+  // have the sender's own.
   std::optional<Vitals> vitals = {};
   std::vector<Entry> entries;
   SnapshotMeta snapshot;

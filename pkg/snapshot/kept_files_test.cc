@@ -84,7 +84,7 @@ TEST_F(KeptFilesTest, AnotherSenderStartsAgain) {
   EXPECT_EQ(PartsToFinish(), 9);
 }
 
-TEST_F(KeptFilesTest, AnOlderReleaseGivesNoChecksumsSoNothingStays) {
+TEST_F(KeptFilesTest, NoFileStaysWithoutAChecksum) {
   has_checksums_ = false;
   NewSender("");
   ASSERT_EQ(Connect(1 + 8), absl::OkStatus());
