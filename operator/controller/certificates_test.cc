@@ -202,14 +202,14 @@ TEST_F(CertificatesTest, NewHostsGetABackdatedCertificateAtOnce) {
 
 TEST_F(CertificatesTest, ASecretOfSomebodyElseIsLeftAlone) {
   WriteSecret("my-authority", {{"tls.crt", "theirs"}});
-  CreateCluster(kNewImage);
+  CreateCluster(kUsualTls);
   Pass();
   EXPECT_EQ(Condition("Ready"), "False NameConflict");
   EXPECT_EQ(OwnCa(), "theirs");
 }
 
 TEST_F(CertificatesTest, ANewClusterWaitsForTheUsersSecretsAndIsNeverPlain) {
-  CreateCluster(kNewImage);
+  CreateCluster(kUsualTls);
   PatchSpec(kUsersSecrets);
   Pass();
   EXPECT_EQ(Condition("Ready"), "False SecretMissing");

@@ -42,17 +42,9 @@ std::optional<Outcome> FindMembersWithoutPod(const Scope& scope) {
   return std::nullopt;
 }
 
-bool HasFullDisk(const shardpb::StatusReply& status) {
-  // Older servers send only the text.
-  if (status.trouble_code() == shardpb::StatusReply::NO_CODE) {
-    return status.trouble().find("disk") != std::string::npos;
-  }
-  return status.trouble_code() == shardpb::StatusReply::DISK_FULL;
-}
-
 std::optional<tasks::Problem> FindFullDisk(const Scope& scope) {
   for (const Server* server : VitalServers(scope)) {
-    if (!server->status || server->status->trouble().empty() || !HasFullDisk(*server->status))
+    if (!server->status || server->status->trouble_code() != shardpb::StatusReply::DISK_FULL)
       continue;
     return tasks::Problem{"DiskFull",
                           fmt::format("{}: {}", server->pod, server->status->trouble())};

@@ -70,6 +70,7 @@ struct AnnouncedWarnings {
   bool nopass = false;
   bool cross_group = false;
   bool split = false;
+  bool floor = false;
 };
 
 std::optional<Event> NopassEvent(const tasks::Scope& scope) {
@@ -95,6 +96,13 @@ std::optional<Event> SplitEvent(const tasks::Scope& scope) {
                "spec.shards.spread is Databases, but database 0 is in several groups already, and "
                "stays there. To gather it, run `kdbctl shard move GROUP 0-1023` and `kdbctl "
                "rebalance --only-databases`"};
+}
+
+std::optional<Event> FloorEvent(const tasks::Scope& scope) {
+  const bool warns = !scope.floor.done();
+  if (std::exchange(scope.memory.Of<AnnouncedWarnings>().floor, warns) || !warns)
+    return std::nullopt;
+  return Event{true, scope.floor.reason, scope.floor.message};
 }
 
 std::optional<Event> BackupEvent(const api::Cluster& cluster, const kube::Json& status) {
@@ -167,7 +175,7 @@ std::optional<Event> AbandonedImportEvent(const api::Cluster& cluster) {
       (cluster.live_import && cluster.live_import->IsDescribedBy(before))) {
     return std::nullopt;
   }
-  if (phase == "Pending" && TextAt(before, "/reason") == "UpgradeNeeded") return std::nullopt;
+  if (phase == "Pending" && TextAt(before, "/reason") == tasks::kUpgradeNeeded) return std::nullopt;
   if (!kube::At<bool>(before, "/clientsMayMove", false)) {
     return Event{
         true, "ImportUnfinished",
@@ -224,7 +232,7 @@ std::vector<Event> EventsOf(const tasks::Scope& scope, const tasks::Pass& pass,
         ScalingEvent(cluster, scaling, status), RoundsEvent(scope, scaling), SplitEvent(scope),
         BackupEvent(cluster, status), RestoreEvent(cluster, status), RescueEvent(cluster, status),
         ImportEvent(cluster, status), AbandonedImportEvent(cluster), NopassEvent(scope),
-        UpgradeEvent(cluster, status), GrowthEvent(cluster, status)}) {
+        FloorEvent(scope), UpgradeEvent(cluster, status), GrowthEvent(cluster, status)}) {
     if (event) events.push_back(*event);
   }
   AddSharingEvents(cluster, status, &events);

@@ -34,8 +34,11 @@ class ReconcilerFixture : public ::testing::Test, protected FakeKubernetes {
 
   void CreateCluster(const std::string& spec = "{}", const std::string& name = "my") {
     Json object{{"metadata", {{"name", name}, {"namespace", "shop"}}}, {"spec", Json::parse(spec)}};
-    // This release has no TLS, which keeps most tests quick.
-    object["spec"].emplace("image", "eraftkdb/eraftkdb:0.1.0");
+    // Most tests are quicker without TLS. A spec that names an image gets the usual defaults.
+    if (object["spec"].emplace("image", "eraftkdb/eraftkdb:latest").second) {
+      object["spec"]["tls"].emplace("cluster", false);
+      object["spec"]["tls"].emplace("clients", "Disabled");
+    }
     ASSERT_TRUE(api_.Create(kube::kCluster, object).ok());
   }
   void Pass() {

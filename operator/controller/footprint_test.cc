@@ -66,7 +66,7 @@ TEST_F(FootprintTest, FiftyUnchangedClustersCostNoWriteAndLittleMemory) {
 
 // OpenSSL, the Secrets and the pods' volumes add to it. RpcDatabaseTest measures connections.
 TEST_F(FootprintTest, SoDoFiftyWithTls) {
-  ExpectNoWriteAndAtMost(R"({"image": "eraftkdb/eraftkdb:0.3.0"})", 64 << 20);
+  ExpectNoWriteAndAtMost(R"({"image": "eraftkdb/eraftkdb:latest"})", 64 << 20);
 }
 
 }  // namespace

@@ -3,11 +3,9 @@
 
 #include <chrono>
 #include <string>
-#include <string_view>
 
 #include "operator/controller/backup_fixture_test.h"
 #include "operator/resources/backup.h"
-#include "operator/tasks/scaling_checks.h"
 #include "pkg/acl/user.h"
 
 namespace kdb::controller {
@@ -16,8 +14,6 @@ class ImportTest : public BackupFixture {
  protected:
   static constexpr char kJob[] = "my-import";
   static constexpr char kSource[] = R"({"import": {"from": "redis://old:6379"}})";
-
-  ImportTest() { servers_.meta_level = tasks::kMetaLevelOfWeights; }
 
   void Change(const std::string& spec) {
     PatchSpec(spec);
@@ -40,9 +36,6 @@ class ImportTest : public BackupFixture {
         "kdb_import_lag_bytes {}\nkdb_import_lag_seconds 2.6\nkdb_import_progress_ratio 0.4\n"
         "kdb_import_remaining_seconds -1\n",
         phase, lag);
-    if (has_prepare_ && std::string_view(phase) != "prepared") {
-      servers_.metrics["10.9.9.9:9080"] += "kdb_import_phase{phase=\"prepared\"} 0\n";
-    }
     PassAfter(std::chrono::seconds(seconds));
   }
   void End(bool succeeded, const std::string& report) {
@@ -81,7 +74,6 @@ class ImportTest : public BackupFixture {
   }
 
   std::string pod_;
-  bool has_prepare_ = true;  // false: the pod runs release 0.8.0
 };
 
 }  // namespace kdb::controller

@@ -40,24 +40,6 @@ TEST_F(ImportStepsTest, PrepareStartsNoCutover) {
   EXPECT_NE(Get(kube::kPod, pod_), told);
 }
 
-TEST_F(ImportStepsTest, AnOldJobNeverGetsPrepare) {
-  has_prepare_ = false;
-  RunImport();
-  SetStep("Prepare");
-  EXPECT_EQ(Phase(), "Unknown");
-  EXPECT_EQ(Word(), "");
-  for (const char* phase : {"loading", "caught-up"}) {
-    Report(phase);
-    EXPECT_EQ(Word(), "");
-    EXPECT_EQ(StatusText("/import/reason"), "UpgradeNeeded");
-  }
-  EXPECT_THAT(Advice(), HasSubstr("lacks the step Prepare"));
-  EXPECT_THAT(Events(), ElementsAre("Warning UpgradeNeeded"));
-  SetStep("Switch");
-  EXPECT_EQ(Word(), "switch");
-  EXPECT_EQ(StatusText("/import/reason"), "");
-}
-
 TEST_F(ImportStepsTest, AFailedSwitchCanBeTriedAgain) {
   RunUntilPrepared();
   SetStep("Switch");
@@ -141,7 +123,6 @@ TEST_F(ImportStepsTest, AnEarlierStepHidesNoCutover) {
 }
 
 TEST_F(ImportStepsTest, AbandonReplacesTheJobAndRunsOnce) {
-  servers_.meta_level = shard::kRelease09.meta;
   RunUntilPrepared();
   Change(R"({"import": {"step": "Abandon", "passwordSecretName": "gone"}})");
   EXPECT_EQ(Phase(), "Abandoning");
@@ -161,7 +142,6 @@ TEST_F(ImportStepsTest, AbandonReplacesTheJobAndRunsOnce) {
 }
 
 TEST_F(ImportStepsTest, AbandonWaitsDuringACutoverAndDoesNothingAfterIt) {
-  servers_.meta_level = shard::kRelease09.meta;
   RunUntilPrepared();
   SetStep("Switch");
   SetStep("Abandon");
@@ -173,7 +153,6 @@ TEST_F(ImportStepsTest, AbandonWaitsDuringACutoverAndDoesNothingAfterIt) {
 }
 
 TEST_F(ImportStepsTest, RemovingAnUnfinishedImportSaysHowToAbandonIt) {
-  servers_.meta_level = shard::kRelease09.meta;
   Start();
   Change(R"({"import": {"from": "old", "databases": "0=2"}})");
   Change(R"({"import": {"from": ""}})");
@@ -184,13 +163,6 @@ TEST_F(ImportStepsTest, RemovingAnUnfinishedImportSaysHowToAbandonIt) {
   FailWith(kJob, "cannot connect");
   EXPECT_EQ(Phase(), "Failed");
   EXPECT_THAT(Advice(), HasSubstr("cannot connect"));
-}
-
-TEST_F(ImportStepsTest, AbandonNeedsANewImage) {
-  RunImport();
-  SetStep("Abandon");
-  EXPECT_EQ(StatusText("/import/reason"), "UpgradeNeeded");
-  EXPECT_FALSE(Has(kube::kJob, kJob));
 }
 
 }  // namespace

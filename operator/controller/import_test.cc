@@ -46,11 +46,16 @@ TEST_F(ImportTest, ThePasswordStaysInItsSecret) {
   EXPECT_THAT(job, Not(HasSubstr("sesame")));
 }
 
-TEST_F(ImportTest, AnOlderImageIsNamed) {
-  --servers_.meta_level;
+TEST_F(ImportTest, NoImportStartsBelowTheFloor) {
+  servers_.StartBelowFloor();
   Start(kSource);
-  EXPECT_THAT(StatusText("/import/message"), HasSubstr("set a newer spec.image"));
+  EXPECT_EQ(StatusText("/import/reason"), "UpgradeNeeded");
+  EXPECT_THAT(StatusText("/import/message"), HasSubstr("kdbctl upgrade finalize"));
   EXPECT_FALSE(Has(kube::kJob, kJob));
+  servers_.meta_level = shard::kFloor.meta;
+  Rounds(2);
+  EXPECT_TRUE(Has(kube::kJob, kJob));
+  EXPECT_EQ(StatusText("/import/reason"), "");
 }
 
 TEST_F(ImportTest, TheLagChangesEveryFiveSecondsAndIsNeverStale) {
@@ -281,7 +286,6 @@ TEST_F(ImportTest, ACutoverCanEndAlthoughThePodCannotBeReadAnyMore) {
 }
 
 TEST_F(ImportTest, DatabasesMayBeTextOrANumber) {
-  servers_.meta_level = shard::kRelease09.meta;
   Start(R"({"import": {"from": "old", "databases": "0=2,3", "skip": true}})");
   EXPECT_THAT(Arguments(kube::kJob, kJob), Contains("--db=0=2,3"));
   EXPECT_THAT(Arguments(kube::kJob, kJob), Contains("--skip"));
@@ -295,22 +299,7 @@ TEST_F(ImportTest, DatabasesMayBeTextOrANumber) {
               HasSubstr("with spec.import.databases, or pass spec.import.skip"));
 }
 
-TEST_F(ImportTest, DatabasesAndSkipNeedANewImageButNoFinalization) {
-  Start();
-  Change(R"({"import": {"from": "old", "skip": true}})");
-  EXPECT_THAT(StatusText("/import/message"), HasSubstr("spec.import.skip needs release 0.9.0"));
-  Change(R"({"import": {"skip": null, "databases": 3}})");
-  EXPECT_THAT(StatusText("/import/message"), HasSubstr("databases needs release 0.9.0"));
-  EXPECT_THAT(Events(), ElementsAre("Warning UpgradeNeeded"));
-  EXPECT_FALSE(Has(kube::kJob, kJob));
-  ServerIn("my-meta-0").set_known_apply_level(shard::kRelease09.meta);
-  Rounds(2);
-  EXPECT_TRUE(Has(kube::kJob, kJob));
-  EXPECT_EQ(StatusText("/import/reason"), "");
-}
-
 TEST_F(ImportTest, OtherDatabasesOfTheSameSourceAreAnotherImport) {
-  servers_.meta_level = shard::kRelease09.meta;
   RunImport();
   Report("clients-may-move");
   Change(R"({"import": {"step": "Done"}})");

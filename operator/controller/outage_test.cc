@@ -71,7 +71,7 @@ TEST_F(OutageTest, ItSaysThatAStoreMayHaveANewerCopy) {
 
 TEST_F(OutageTest, ASurvivorThatCannotBeInspectedIsNotReportedAsMissing) {
   Begin();
-  servers_.inspecting = absl::UnimplementedError("an older release");
+  servers_.inspecting = absl::DeadlineExceededError("no answer");
   LoseTwoVolumes(2);
   EXPECT_THAT(Message("Ready"), HasSubstr("perhaps the one at my-shard-2-2."));
   LoseVolume(AddressOf("my-shard-2-2"));

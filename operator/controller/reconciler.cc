@@ -52,15 +52,6 @@ bool OnlyProgressDiffers(const Json& before, const Json& status) {
          });
 }
 
-// Returns the generation that the status is about, unless some of its objects were not applied.
-int64_t AppliedGeneration(const Json& status) {
-  const std::string reason = kube::TextAt(ConditionIn(status, "Ready"), "/reason");
-  for (const char* refusal : {"ObjectRefused", "QuotaExceeded", "SecretMissing", "Creating"}) {
-    if (reason == refusal) return 0;
-  }
-  return kube::At<int64_t>(status, "/observedGeneration", 0);
-}
-
 // A merge patch: the fields of `status` that differ, and null for those that are gone.
 Json Difference(const Json& before, const Json& status) {
   Json patch = Json::object();
@@ -149,7 +140,6 @@ std::shared_ptr<Reconciler::Cluster> Reconciler::ClusterOf(const Key& key,
     cluster = std::make_shared<Cluster>();
     cluster->uid = wanted.uid;
     cluster->memory.first_pass = env_.clock.Monotonic();
-    cluster->memory.inherited_generation = AppliedGeneration(wanted.status);
   }
   if (cluster->database == nullptr || cluster->cluster_id != wanted.cluster_id) {
     cluster->cluster_id = wanted.cluster_id;

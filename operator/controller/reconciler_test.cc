@@ -33,7 +33,7 @@ TEST_F(InstallTest, MakesAClusterThatServes) {
   const Json status = Status();
   EXPECT_EQ(status["clusterID"], servers_.catalog.cluster_id());
   EXPECT_EQ(status["members"], "9/9");
-  EXPECT_EQ(status["version"], "0.1.0");
+  EXPECT_EQ(status["version"], shard::kFinalized.release);
   EXPECT_EQ(status["proxyReplicas"], 2);
   EXPECT_EQ(status["groups"][2]["slots"], "512-1023");
   EXPECT_EQ(status["groups"][2]["leader"], 1);

@@ -128,7 +128,6 @@ TEST_F(RepairTest, TheCodeOfATroubleDecidesItsReason) {
   EXPECT_EQ(reason(shardpb::StatusReply::DISK_FULL, "no room"), "False DiskFull");
   EXPECT_EQ(reason(shardpb::StatusReply::NOT_READY, "the disk is slow"),
             "False MembersUnavailable");
-  EXPECT_EQ(reason(shardpb::StatusReply::NO_CODE, "91 % of the disk used"), "False DiskFull");
 }
 
 }  // namespace

@@ -123,7 +123,7 @@ TEST_F(RestoreTest, TheOperatorWaitsForTheJobAndThenRecordsTheCluster) {
 
 TEST_F(RestoreTest, OnlyItsJobHasTheRoleAdmin) {
   Json spec = Json::parse(RestoreSpec());
-  spec.merge_patch(Json::parse(kNewImage));
+  spec.merge_patch(Json::parse(kUsualTls));
   CreateCluster(spec.dump());
   for (int i = 0; i < 3; ++i) Round();
   EXPECT_THAT(PodTemplate(kube::kJob, kJob).dump(), HasSubstr("admin.key"));

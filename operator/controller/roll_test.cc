@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "operator/controller/bad_days_fixture_test.h"
+#include "operator/resources/pods.h"
 
 namespace kdb::controller {
 namespace {
@@ -39,17 +40,21 @@ class RollTest : public BadDaysFixture {
     Rounds(3);
   }
 
-  // Makes the objects look as release 0.1.0 left them, and starts a new operator.
-  void InheritFromTheLastRelease() {
-    Json settings = Get(kube::kSecret, "my-connection");
-    settings["metadata"]["name"] = "my-shard";
-    ASSERT_TRUE(api_.Create(kube::kConfigMap, settings).ok());
-    const Json unstamped = Json::parse(R"({"annotations": {"kdb.eraft.io/template": null}})");
-    const Json patch{{"metadata", unstamped}, {"spec", {{"template", {{"metadata", unstamped}}}}}};
-    for (const char* set : {"my-meta", "my-shard-1"}) Patch(kube::kStatefulSet, set, patch);
-    Patch(kube::kDeployment, "my-proxy", patch);
-    Patch(kube::kStatefulSet, "my-shard-1", Json::parse(R"({"spec": {"template": {"spec": {
-        "volumes": [{"name": "settings", "configMap": {"name": "my-shard"}}]}}}})"));
+  // Makes the templates those of an operator with another style, and starts a new operator. With
+  // the first style, only the owners have a stamp.
+  void InheritStyle(const std::string& style) {
+    for (const auto& [kind, name] :
+         {std::pair(kube::kStatefulSet, "my-meta"), std::pair(kube::kStatefulSet, "my-shard-1"),
+          std::pair(kube::kDeployment, "my-proxy")}) {
+      std::string stamp = kube::AnnotationOf(Get(kind, name), resources::kStampAnnotation);
+      stamp.replace(0, stamp.find('-'), style);
+      Json patch;
+      patch["metadata"]["annotations"][resources::kStampAnnotation] = stamp;
+      Json& pod = patch["spec"]["template"]["metadata"]["annotations"];
+      pod[resources::kStampAnnotation] = style == "1" ? Json() : Json(stamp);
+      pod["style"] = style;
+      Patch(kind, name, patch);
+    }
     for (const std::string& pod : api_.NamesOf(kube::kPod)) Delete(kube::kPod, pod);
     RunPods();
     Restart();
@@ -209,7 +214,7 @@ TEST_F(RollTest, APodThatIsRefusedWithThePreviousTemplateGetsTheNewOne) {
 
 TEST_F(RollTest, RevertingRestartsOnlyTheCanaryOfAnInheritedCluster) {
   Start();
-  InheritFromTheLastRelease();
+  InheritStyle("2");
   Rounds(2);
   StopAtBadSetting();
   PatchSpec(R"({"config": null, "shards": {"storage": {"size": "20Gi"}}})");
@@ -316,9 +321,13 @@ TEST_F(RollTest, ATypoInTheTemplateIsQuoted) {
   EXPECT_THAT(api_.deletions, IsEmpty());
 }
 
-TEST_F(RollTest, ANewOperatorRestartsNoPodUntilTheSpecChangesIt) {
-  Start();
-  InheritFromTheLastRelease();
+class InheritedStyleTest : public RollTest, public ::testing::WithParamInterface<const char*> {};
+
+INSTANTIATE_TEST_SUITE_P(All, InheritedStyleTest, ::testing::Values("1", "2", "3a"));
+
+TEST_P(InheritedStyleTest, ANewOperatorRestartsNoPodUntilTheSpecChangesIt) {
+  Start(R"({"config": {"proxy": {"max-bulk": "8MB", "disable-commands": "KEYS"}}})");
+  InheritStyle(GetParam());
   const auto pods = PodUids();
   Rounds(1);
   EXPECT_EQ(Condition("Ready"), "True Healthy");
@@ -326,17 +335,15 @@ TEST_F(RollTest, ANewOperatorRestartsNoPodUntilTheSpecChangesIt) {
   Restart();
   Rounds(3);
   EXPECT_EQ(PodUids(), pods);
-  EXPECT_TRUE(Has(kube::kConfigMap, "my-shard"));
   PatchSpec(kNewSettings);
   Converge();
   EXPECT_NE(PodUids().at("my-shard-1-0"), pods.at("my-shard-1-0"));
   EXPECT_EQ(PodUids().at("my-meta-0"), pods.at("my-meta-0"));
-  EXPECT_FALSE(Has(kube::kConfigMap, "my-shard"));
 }
 
 TEST_F(RollTest, AChangeThatNoOperatorHasSeenIsRolledOut) {
   Start();
-  InheritFromTheLastRelease();
+  InheritStyle("2");
   PatchSpec(kNewSettings);
   Converge();
   EXPECT_THAT(SettingsOf("my-shard-1-0"), HasSubstr("debug"));

@@ -14,7 +14,6 @@ using ::testing::Not;
 
 class ScalingChecksTest : public ScalingFixture {
  protected:
-  // The servers are of a release without rounds until a test says otherwise.
   metapb::CrossSlotCount& CountCrossSlot(const std::string& command, bool atomic) {
     metapb::CrossSlotCount& count = *servers_.cross_slot.add_counts();
     count.set_command(command);
@@ -22,9 +21,12 @@ class ScalingChecksTest : public ScalingFixture {
     count.set_count(5);
     return count;
   }
+  void CountNeedingOneGroup(const std::string& command) {
+    CountCrossSlot(command, true).set_needs_one_group(true);
+  }
   // The operator sees a transaction, and then meta forgets it.
   void CountAndForget() {
-    CountCrossSlot("exec", true);
+    CountNeedingOneGroup("exec");
     Rounds(1);
     servers_.cross_slot.clear_counts();
   }
@@ -37,9 +39,9 @@ class ScalingChecksTest : public ScalingFixture {
   }
 };
 
-TEST_F(ScalingChecksTest, AtomicCommandsAcrossSlotsHoldTheFirstScaleOutUntilItIsAllowed) {
+TEST_F(ScalingChecksTest, CommandsThatNeedOneGroupHoldTheFirstScaleOutUntilItIsAllowed) {
   Found(1);
-  CountCrossSlot("exec", true);
+  CountNeedingOneGroup("exec");
   CountCrossSlot("mget", false);
   SetCount(2);
   Rounds(3);
@@ -55,11 +57,10 @@ TEST_F(ScalingChecksTest, AtomicCommandsAcrossSlotsHoldTheFirstScaleOutUntilItIs
               ElementsAre("Warning CrossGroupCommands", "Normal ScalingOut", "Normal Scaled"));
 }
 
-TEST_F(ScalingChecksTest, WithRoundsOnlyCommandsThatNeedOneGroupHoldIt) {
+TEST_F(ScalingChecksTest, OnlyCommandsThatNeedOneGroupHoldIt) {
   Found(1);
-  servers_.cross_slot.set_runs_rounds(true);
   CountCrossSlot("rename", true);
-  CountCrossSlot("exec with keys", true).set_needs_one_group(true);
+  CountNeedingOneGroup("exec with keys");
   SetCount(2);
   Rounds(1);
   EXPECT_THAT(Message("Progressing"), HasSubstr("in: exec with keys."));
@@ -71,21 +72,18 @@ TEST_F(ScalingChecksTest, WithRoundsOnlyCommandsThatNeedOneGroupHoldIt) {
   EXPECT_EQ(SlotsByGroup(), (Shares{{1, 512}, {2, 512}}));
 }
 
-TEST_F(ScalingChecksTest, TheRecordOfAnEarlierReleaseHoldsOnlyUntilTheUpgrade) {
+TEST_F(ScalingChecksTest, RecordedCommandsThatRunAcrossGroupsHoldNothing) {
   Found(1);
   CountAndForget();
+  EXPECT_EQ(Get(kube::kConfigMap, "my-cross-group")["data"]["commands"], "exec\n");
   Patch(kube::kConfigMap, "my-cross-group", {{"data", {{"needOneGroup", nullptr}}}});
   SetCount(2);
-  ExpectHeld();
-  EXPECT_THAT(Message("Progressing"), HasSubstr("until all servers and proxies run 0.6.0"));
-  servers_.cross_slot.set_runs_rounds(true);
   Converge();
   EXPECT_EQ(SlotsByGroup(), (Shares{{1, 512}, {2, 512}}));
 }
 
 TEST_F(ScalingChecksTest, AHighShareOfRoundsWarnsOnceAndHoldsNothing) {
   Found(1);
-  servers_.cross_slot.set_runs_rounds(true);
   servers_.cross_slot.set_many_atomic(true);
   CountCrossSlot("exec", true);
   Rounds(2);
@@ -125,7 +123,6 @@ TEST_F(ScalingChecksTest, NoRestartOrRollbackEndsTheHold) {
 TEST_F(ScalingChecksTest, WhatMetaRemembersFromAPauseHoldsItUntilTheRecordIsDeleted) {
   Found(1);
   PatchSpec(R"({"paused": true})");
-  servers_.cross_slot.set_runs_rounds(true);
   servers_.cross_slot.add_remembered("exec with dbsize");
   Rounds(2);
   PatchSpec(R"({"paused": false, "shards": {"count": 2}})");
@@ -149,14 +146,14 @@ TEST_F(ScalingChecksTest, NorDoesANewKdbClusterOnTheSameVolumes) {
 
 TEST_F(ScalingChecksTest, ANewImageBesideTheNewCountDoesNotHideTheCommands) {
   Found(1);
-  PatchSpec(R"({"image": "eraftkdb/eraftkdb:0.2.0", "shards": {"count": 2}})");
+  PatchSpec(R"({"image": "eraftkdb/eraftkdb:next", "shards": {"count": 2}})");
   CountAndForget();
   ExpectHeld();
 }
 
 TEST_F(ScalingChecksTest, DeletingTheRecordEndsTheHoldOnlyIfTheCountsAreGone) {
   Found(1);
-  CountCrossSlot("exec", true);
+  CountNeedingOneGroup("exec");
   SetCount(2);
   Rounds(1);
   EXPECT_THAT(Message("Progressing"), HasSubstr("delete the ConfigMap my-cross-group"));
@@ -181,7 +178,7 @@ TEST_F(ScalingChecksTest, ACommandThatComesWhileTheNewGroupStartsHoldsItToo) {
   Found(1);
   SetCount(2);
   Rounds(2);
-  CountCrossSlot("eval", true);
+  CountNeedingOneGroup("eval");
   Rounds(2);
   EXPECT_EQ(Condition("Progressing"), "True CrossGroupCommands");
   EXPECT_THAT(servers_.calls, ElementsAre("join 2"));
@@ -201,7 +198,7 @@ TEST_F(ScalingChecksTest, CommandsThatCanBeCutHoldNothingOnceAllProxiesHaveRepor
 
 TEST_F(ScalingChecksTest, AClusterOfSeveralGroupsIsNotHeld) {
   Found(2);
-  CountCrossSlot("exec", true);
+  CountNeedingOneGroup("exec");
   for (int count : {3, 1}) {
     SetCount(count);
     Converge();
@@ -258,7 +255,7 @@ TEST_F(ScalingChecksTest, ANewGroupGetsSlotsOnlyWhenItIsReadyAndReadyDoesNotWait
 
 TEST_F(ScalingChecksTest, ANewImageComesBeforeANewCount) {
   Found(1);
-  PatchSpec(R"({"image": "eraftkdb/eraftkdb:0.2.0", "shards": {"count": 2}})");
+  PatchSpec(R"({"image": "eraftkdb/eraftkdb:next", "shards": {"count": 2}})");
   old_proxies_ = 1;
   Rounds(12);
   EXPECT_THAT(servers_.calls, ElementsAre("cordon 1 1", "cordon 0 1"));
@@ -276,21 +273,27 @@ TEST_F(ScalingChecksTest, AScaleInWaitsForRestartsFromTheFirstPassOn) {
   EXPECT_THAT(servers_.calls, ElementsAre("cordon 1 1", "cordon 2 1", "groups 1"));
 }
 
-TEST_F(ScalingChecksTest, AnOldReleaseIsNamedAsTheReason) {
-  servers_.meta_level = 0;
-  Found(1);
-  SetCount(2);
-  Rounds(2);
-  EXPECT_EQ(Condition("Progressing"), "True UpgradeNeeded");
-  EXPECT_THAT(ObjectsOf(2), IsEmpty());
+TEST_F(ScalingChecksTest, ScalingWaitsForTheFloor) {
+  servers_.StartBelowFloor();
+  Found(2);
+  for (const int count : {1, 3}) {
+    SetCount(count);
+    Rounds(2);
+    EXPECT_EQ(Condition("Progressing"), "True UpgradeNeeded");
+  }
+  EXPECT_THAT(servers_.calls, IsEmpty());
+  EXPECT_THAT(ObjectsOf(3), IsEmpty());
+  servers_.meta_level = shard::kFloor.meta;
+  Converge();
+  EXPECT_EQ(SlotsByGroup().size(), 3);
 }
 
 TEST_F(ScalingChecksTest, ARefusalOfMetaShowsAndTheCallIsRepeated) {
   Found(2);
-  servers_.set_groups = absl::FailedPreconditionError("group 1 runs an older release");
+  servers_.set_groups = absl::FailedPreconditionError("group 1 has no leader");
   SetCount(1);
   Rounds(2);
-  EXPECT_EQ(Message("Progressing"), "group 1 runs an older release");
+  EXPECT_EQ(Message("Progressing"), "group 1 has no leader");
   servers_.set_groups = absl::OkStatus();
   Converge();
 }

@@ -234,11 +234,11 @@ TEST_F(ScalingTest, ACountThatIsLoweredBeforeTheFoundingTakesEffect) {
 }
 
 TEST_F(ScalingTest, ANewOperatorRestartsNoPodAndMovesNoSlot) {
-  servers_.meta_level = 0;
+  servers_.StartBelowFloor();
   Found(2);
   meta_.Give(1, {1000, 1001});
   const auto pods = PodUids();
-  for (uint32_t level : {0, 2}) {
+  for (uint32_t level : {shard::kFloor.meta - 1, shard::kFloor.meta}) {
     servers_.meta_level = level;
     Restart();
     Rounds(3);

@@ -10,7 +10,6 @@
 #include "operator/controller/time_text.h"
 #include "operator/resources/tls.h"
 #include "operator/tasks/defaults.h"
-#include "operator/tasks/images.h"
 #include "operator/tasks/pods.h"
 #include "pkg/acl/user.h"
 
@@ -23,7 +22,7 @@ void FindServerGaps(const tasks::Scope& scope, const api::PodTls& wanted, Gaps* 
   if (wanted.step == api::TlsStep::kOff) {
     gaps->push_back({"ClusterTLSOff",
                      "the servers accept requests from anyone who can reach them: set "
-                     "spec.tls.cluster to true, with an image of 0.3.0 or later"});
+                     "spec.tls.cluster to true"});
     return;
   }
   for (const tasks::Server& server : scope.servers) {
@@ -82,17 +81,10 @@ Gaps FindGaps(const tasks::Scope& scope, const tasks::Pass& pass) {
   FindServerGaps(scope, wanted, &gaps);
   FindClientGaps(scope, wanted, &gaps);
   FindOpenUsers(scope, wanted, &gaps);
-  if (!kube::TextAt(scope.cluster.proxy_config, "/disable-commands").empty() &&
-      tasks::IsTaggedBefore(scope.cluster.image, shard::kRelease09.release) &&
-      scope.versions.meta < shard::kRelease09.meta) {
-    gaps.push_back(
-        {"UpgradeNeeded",
-         "proxies before release 0.9.0 ignore disable-commands: set a newer spec.image"});
-  }
   return gaps;
 }
 
-// ACL SETUSER, an ACL file or a restore by an older image may have done that.
+// ACL SETUSER, an ACL file or a restore may have done that.
 std::string NoteOnDefaultUser(const tasks::Scope& scope) {
   const auto is_default = [](const auto& user) { return user.name() == acl::kDefaultUser; };
   if (!scope.cluster.auth || !scope.catalog) return "";

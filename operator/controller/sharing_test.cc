@@ -4,7 +4,6 @@
 #include <string>
 
 #include "operator/controller/rescue/rescue_fixture_test.h"
-#include "operator/tasks/scaling_checks.h"
 
 namespace kdb::controller {
 namespace {
@@ -20,10 +19,7 @@ class SharingTest : public RescueFixture {
       R"({"shards": {"count": 2, "balance": "Auto", "balanceLeaders": false}})";
   static constexpr uint64_t kGi = uint64_t{1} << 30;
 
-  SharingTest() {
-    servers_.meta_level = tasks::kMetaLevelOfWeights;
-    servers_.balancer.set_state(metapb::BalanceStatus::BALANCED);
-  }
+  SharingTest() { servers_.balancer.set_state(metapb::BalanceStatus::BALANCED); }
   void Change(const std::string& spec) {
     PatchSpec(spec);
     Rounds(3);
@@ -158,13 +154,14 @@ TEST_F(SharingTest, ARemovedEntryLosesItsLimitAndThoseOfKdbctlStay) {
   EXPECT_EQ(Condition("DatabasesLimited"), "none");
 }
 
-TEST_F(SharingTest, OlderServersAreNamed) {
-  servers_.meta_level = tasks::kMetaLevelOfWeights - 1;
-  servers_.limit_calls = absl::UnimplementedError("");
-  Start(kAuto);
+TEST_F(SharingTest, QuotasAndTheBalancerWaitForTheFloor) {
+  servers_.StartBelowFloor();
+  Start(kTwoGroups);
+  Change(kAuto);
   Declare("5Gi", "Evict");
   EXPECT_EQ(Condition("DatabasesLimited"), "False UpgradeNeeded");
   EXPECT_EQ(Condition("Balanced"), "False UpgradeNeeded");
+  EXPECT_THAT(servers_.calls, IsEmpty());
   EXPECT_EQ(Condition("Ready"), "True Healthy");
   Change(R"({"databases": null, "shards": {"balance": null}})");
   EXPECT_EQ(Condition("DatabasesLimited"), "none");

@@ -3,7 +3,6 @@
 #include <gtest/gtest.h>
 
 #include "operator/controller/scaling_fixture_test.h"
-#include "operator/tasks/scaling_checks.h"
 #include "pkg/shard/goal.h"
 #include "pkg/shard/only_databases.h"
 
@@ -17,7 +16,6 @@ using ::testing::IsEmpty;
 class SpreadFieldTest : public ScalingFixture {
  protected:
   void Begin(int count = 1) {
-    servers_.meta_level = tasks::kMetaLevelOfWeights;
     CreateCluster(fmt::format(
         R"({{"shards": {{"count": {}, "spread": "Databases", "balanceLeaders": false}}}})", count));
     for (uint64_t gid = 1; gid <= 3; ++gid) {
@@ -92,7 +90,6 @@ TEST_F(SpreadFieldTest, AScaleInThatRemovesThePinsNeedsRoomForDatabase0) {
 
 TEST_F(SpreadFieldTest, ManyAtomicCommandsCauseNoWarning) {
   Begin();
-  servers_.cross_slot.set_runs_rounds(true);
   servers_.cross_slot.set_many_atomic(true);
   Fill(1);
   SetCount(2);

@@ -254,6 +254,10 @@ Json StatusOf(const Scope& scope, const tasks::Pass& pass, const std::string& no
     if (!caveat.empty()) ready.message += "; " + caveat;
   }
   if (!scope.outage.ignored.empty()) ready.message += "; " + scope.outage.ignored;
+  // A failure has its own advice, which comes first.
+  if (!scope.floor.done() && outcome.kind != Outcome::Kind::kFail) {
+    ready.message += "; " + scope.floor.message;
+  }
   if (scope.cluster.paused) ready.message += " (paused: the operator changes nothing)";
   const Condition available = Available(scope, outcome);
   const Condition stalled = stall.Check(scope, ready, available, scaling, pass.Of("rotation"));

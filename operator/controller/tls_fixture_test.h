@@ -20,7 +20,7 @@ namespace kdb::controller {
 
 class TlsFixture : public BadDaysFixture {
  protected:
-  static constexpr char kNewImage[] = R"({"image": "eraftkdb/eraftkdb:0.3.0"})";
+  static constexpr char kUsualTls[] = R"({"image": "eraftkdb/eraftkdb:latest"})";
 
   // What a pod's process runs with.
   struct Process {
@@ -39,7 +39,7 @@ class TlsFixture : public BadDaysFixture {
   }
 
   void Install(const std::string& more = "{}") {
-    Json spec = Json::parse(kNewImage);
+    Json spec = Json::parse(kUsualTls);
     spec.merge_patch(Json::parse(more));
     CreateCluster(spec.dump());
     Finish();

@@ -16,8 +16,12 @@ class TlsSwitchTest : public TlsFixture {
  protected:
   // Founded without TLS, and upgraded since.
   void InstallOlder() {
-    Install(R"({"image": "eraftkdb/eraftkdb:0.2.0"})");
-    PatchSpec(kNewImage);
+    Install(R"({"tls": {"cluster": false, "clients": "Disabled"}})");
+    Patch(kube::kConfigMap, "my-identity",
+          {{"data", {{"clusterTLS", nullptr}, {"clientTLS", nullptr}}}});
+    PatchSpec(R"({"tls": null})");
+    const Json forgotten{{"status", {{"declaredTLS", nullptr}}}};
+    ASSERT_TRUE(api_.PatchStatus(kube::kCluster, "shop", "my", forgotten).ok());
     Finish();
     starts_.clear();
   }
@@ -66,21 +70,6 @@ TEST_F(TlsSwitchTest, SecureNamesAllThatIsMissing) {
   servers_.servers.erase(AddressOf("my-meta-2"));
   Pass();
   EXPECT_EQ(Condition("Secure"), "Unknown MembersUnavailable");
-}
-
-TEST_F(TlsSwitchTest, OnlyATagBelowTheFirstReleaseWithTlsTurnsTheDefaultOff) {
-  const std::map<std::string, bool> images{
-      {"kdb:0.2.0", false},      {"example.com:5000/kdb:v0.2.9-1@sha256:ab", false},
-      {"kdb:0.10.0", true},      {"kdb:1.0.0", true},
-      {"kdb:latest", true},      {"10.0.0.1:5000/kdb", true},
-      {"kdb@sha256:0123", true}, {"kdb:v0.1", true}};
-  for (const auto& [image, has_tls] : images) {
-    const std::string name = fmt::format("c{}", api_.writes);
-    CreateCluster(Json{{"image", image}}.dump(), name);
-    api_.Sync(store_);
-    reconciler_->Run({"shop", name});
-    EXPECT_EQ(Has(kube::kSecret, name + "-certificates"), has_tls) << image;
-  }
 }
 
 TEST_F(TlsSwitchTest, AnOlderClusterStaysPlainAlsoWithoutItsIdentity) {

@@ -35,14 +35,8 @@ const char* NameOfWait(metapb::UpgradeStatus::State state) {
   }
 }
 
-// The oldest release that reads the data, but at least 0.8.0.
-shard::FeatureVersions ReleaseOfData(const tasks::Scope& scope) {
-  return shard::ReleaseAtMeta(scope.versions.meta);
-}
-
 shard::FeatureVersions ReleaseOfMetaLeader(const tasks::Scope& scope) {
-  if (!scope.moves || !scope.moves->has_upgrade()) return shard::kRelease08;
-  return shard::ReleaseOfTarget(scope.moves->upgrade().target_level());
+  return shard::ReleaseAtMeta(scope.moves ? scope.moves->upgrade().target_level() : 0);
 }
 
 // The newest release that a server runs, as far as the servers answer.
@@ -57,7 +51,7 @@ shard::FeatureVersions ReleaseOfServers(const tasks::Scope& scope) {
 
 kube::Json OpenUpgrade(const tasks::Scope& scope, metapb::UpgradeStatus::State state,
                        const std::string& text) {
-  const std::string_view release = ReleaseOfData(scope).release;
+  const std::string_view release = scope.versions.release;
   return {{"finalized", false},
           {"rollbackPossible", true},
           {"rollbackTo", release},
@@ -94,17 +88,22 @@ kube::Json ReportedUpgrade(const tasks::Scope& scope, const metapb::UpgradeStatu
   return json;
 }
 
-// A leader of 0.9.0 may still finalize its own upgrade, which ends the way back to 0.8.0.
-kube::Json UpgradeUnderOldLeader(const tasks::Scope& scope) {
-  constexpr auto kState = metapb::UpgradeStatus::OLD_SERVER;
-  const std::string text = "meta's leader runs an older release";
-  const metapb::UpgradeStatus& own = scope.moves->upgrade();
-  if (own.state() != metapb::UpgradeStatus::DELAY) return OpenUpgrade(scope, kState, text);
-  const std::string time = FinalizationTime(scope, own.left_ms());
-  kube::Json json = OpenUpgrade(scope, kState,
-                                fmt::format("{}, and finalizes the upgrade to {} at {}", text,
-                                            ReleaseOfMetaLeader(scope).release, time));
-  json["finalizesAt"] = time;
+// The upgrade to the floor's release comes first. The operator cannot tell how far it can go back.
+kube::Json UpgradeToFloor(const tasks::Scope& scope) {
+  kube::Json json{{"finalized", false},
+                  {"waitsFor", NameOfWait(metapb::UpgradeStatus::CHECKING)},
+                  {"message", scope.floor.message}};
+  if (!scope.moves) return json;
+  const metapb::UpgradeStatus& upgrade = scope.moves->upgrade();
+  if (!shard::Supports(0, upgrade.target_level(), shard::kFloor)) {
+    json["waitsFor"] = NameOfWait(metapb::UpgradeStatus::OLD_SERVER);
+    return json;
+  }
+  json["waitsFor"] = NameOfWait(upgrade.state());
+  json["message"] = fmt::format("{}; {}", upgrade.text(), scope.floor.message);
+  if (upgrade.state() == metapb::UpgradeStatus::DELAY) {
+    json["finalizesAt"] = FinalizationTime(scope, upgrade.left_ms());
+  }
   return json;
 }
 
@@ -125,10 +124,12 @@ bool MayHideNewerServer(const tasks::Scope& scope, const shard::FeatureVersions&
 }  // namespace
 
 kube::Json UpgradeJson(const tasks::Scope& scope) {
+  if (!scope.floor.done()) return UpgradeToFloor(scope);
+  const shard::FeatureVersions& data = scope.versions;
+  if (data.release.empty()) return nullptr;
   // The status is about the release that the servers run, which may be older than the operator.
-  const shard::FeatureVersions data = ReleaseOfData(scope);
   const shard::FeatureVersions servers = ReleaseOfServers(scope);
-  const bool servers_agree = data.meta >= shard::Newer(servers, shard::kRelease09).meta;
+  const bool servers_agree = data.meta >= servers.meta;
   if (servers_agree && !MayHideNewerServer(scope, data)) return FinalizedUpgrade(scope);
   // A new cluster is below its first feature version for a moment.
   if (scope.roster.founding) return nullptr;
@@ -144,7 +145,10 @@ kube::Json UpgradeJson(const tasks::Scope& scope) {
   if (servers_agree)
     return OpenUpgrade(scope, metapb::UpgradeStatus::SERVER_DOWN,
                        "a server that may run a newer release does not answer");
-  if (ReleaseOfMetaLeader(scope).meta < servers.meta) return UpgradeUnderOldLeader(scope);
+  if (ReleaseOfMetaLeader(scope).meta < servers.meta) {
+    return OpenUpgrade(scope, metapb::UpgradeStatus::OLD_SERVER,
+                       "meta's leader runs an older release");
+  }
   return scope.moves->has_upgrade() ? ReportedUpgrade(scope, scope.moves->upgrade()) : nullptr;
 }
 

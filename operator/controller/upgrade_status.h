@@ -5,7 +5,7 @@
 
 namespace kdb::controller {
 
-// Returns status.upgrade, or null while all servers run a release before 0.9.0.
+// Returns status.upgrade, or null while nothing is known about the data.
 kube::Json UpgradeJson(const tasks::Scope& scope);
 
 }  // namespace kdb::controller

@@ -1,11 +1,10 @@
-// Upgrades from releases 0.8.0 and 0.9.0, and rollbacks before and after finalization.
+// Upgrades from the previous release, and rollbacks before and after finalization.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include <set>
 #include <string>
 
-#include "operator/controller/bad_days_fixture_test.h"
+#include "operator/controller/upgrade_fixture_test.h"
 #include "operator/tasks/images.h"
 #include "pkg/shard/feature_versions.h"
 
@@ -18,45 +17,13 @@ using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
-class UpgradeTest : public BadDaysFixture {
+class UpgradeTest : public UpgradeFixture {
  protected:
-  static constexpr char kOld[] = "old:0.8.0";
-  static constexpr char kPrevious[] = "previous:0.9.0";
-  static constexpr char kNew[] = "new:0.10.0";
-
-  // An image's name decides its release, whatever the tag says. Servers refuse newer data.
-  static shard::FeatureVersions ReleaseOf(const std::string& image) {
-    if (image.starts_with("old")) return shard::kRelease08;
-    return image.starts_with("previous") ? shard::kRelease09 : shard::kFinalized;
-  }
-
   UpgradeTest() {
-    servers_.meta_level = 6;
-    on_start_ = [this](Json& pod) {
-      const std::string name = kube::NameOf(pod);
-      if (!servers_.servers.contains(AddressOf(name))) return;
-      const auto release = ReleaseOf(kube::TextAt(pod, "/spec/containers/0/image"));
-      const uint32_t known = name.starts_with("my-meta") ? release.meta : release.groups;
-      ServerIn(name).set_known_apply_level(release.meta < shard::kRelease09.meta ? 0 : known);
-      if (release.meta < servers_.meta_level) CrashServer(pod);
-    };
-    Start(Json{{"image", kOld}, {"tls", {{"cluster", false}, {"clients", "Disabled"}}}}.dump());
+    Report(metapb::UpgradeStatus::FINALIZED, "", shard::kFloor);
+    StartWith(kPrevious, shard::kFloor.meta);
   }
 
-  void SetImage(const std::string& image) { PatchSpec(Json{{"image", image}}.dump()); }
-  void Report(metapb::UpgradeStatus::State state, const std::string& text = "") {
-    servers_.upgrade.emplace().set_state(state);
-    servers_.upgrade->set_text(text);
-    servers_.upgrade->set_target_level(shard::kFinalized.meta);
-  }
-  // The cluster runs 0.9.0, and its leader reports `state`.
-  void RunPreviousRelease(metapb::UpgradeStatus::State state) {
-    SetImage(kPrevious);
-    Converge();
-    if (state == metapb::UpgradeStatus::FINALIZED) servers_.meta_level = shard::kRelease09.meta;
-    servers_.upgrade.emplace().set_state(state);
-    Rounds(1);
-  }
   void Upgrade(const std::string& image = kNew) {
     SetImage(image);
     Converge();
@@ -73,22 +40,6 @@ class UpgradeTest : public BadDaysFixture {
     Finalize();
     Rounds(1);
   }
-  Json Shown(const char* field) { return Status()["upgrade"][field]; }
-
-  // Returns the images of all pods and templates.
-  std::set<std::string> Images() {
-    std::set<std::string> images;
-    for (const kube::Kind& kind :
-         {kube::kPod, kube::kStatefulSet, kube::kDeployment, kube::kJob, kube::kCronJob}) {
-      for (const std::string& name : api_.NamesOf(kind)) {
-        const Json fields = Get(kind, name).flatten();
-        for (const auto& [path, value] : fields.items()) {
-          if (path.ends_with("/containers/0/image")) images.insert(value.get<std::string>());
-        }
-      }
-    }
-    return images;
-  }
   void ExpectImageKept() {
     EXPECT_EQ(Condition("Stalled"), "True ImageTooOld");
     EXPECT_THAT(Images(), ElementsAre(kNew));
@@ -100,16 +51,22 @@ TEST(ImageTagTest, OnlyAVersionInTheTagNamesARelease) {
        {"eraftkdb/eraftkdb:0.8.0", "kdb:v0.8.0", "kdb:0.8.0-minimal", "kdb:0.8", "kdb:0.8-minimal",
         "kdb:0.1.0", "example.com:5000/kdb:0.8.11@sha256:ab"}) {
     EXPECT_TRUE(tasks::IsTaggedBefore(image, "0.9.0")) << image;
+    EXPECT_FALSE(tasks::IsTaggedSince(image, "0.9.0")) << image;
   }
-  for (const char* image : {"kdb:0.9.0", "kdb:v0.9.0-rc.1", "kdb:0.10.0", "kdb:1.0.0", "kdb:latest",
-                            "kdb", "kdb:", "kdb:0", "example.com:5000/kdb", "kdb@sha256:08"}) {
+  for (const char* image : {"kdb:0.9.0", "kdb:v0.9.0-rc.1", "kdb:0.10.0", "kdb:1.0.0"}) {
     EXPECT_FALSE(tasks::IsTaggedBefore(image, "0.9.0")) << image;
+    EXPECT_TRUE(tasks::IsTaggedSince(image, "0.9.0")) << image;
+  }
+  for (const char* image :
+       {"kdb:latest", "kdb", "kdb:", "kdb:0", "example.com:5000/kdb", "kdb@sha256:08"}) {
+    EXPECT_FALSE(tasks::IsTaggedBefore(image, "0.9.0")) << image;
+    EXPECT_FALSE(tasks::IsTaggedSince(image, "0.9.0")) << image;
   }
 }
 
 TEST_F(UpgradeTest, TheStatusShowsAnUpgradeFromItsFirstServer) {
-  EXPECT_FALSE(Status().contains("upgrade"));
-  EXPECT_EQ(Status()["featureVersion"], 13);
+  EXPECT_EQ(Shown("finalized"), true);
+  EXPECT_EQ(Status()["featureVersion"], 15);
   SetImage(kNew);
   Rounds(3);
   EXPECT_EQ(Shown("waitsFor"), "OldServer");
@@ -117,12 +74,10 @@ TEST_F(UpgradeTest, TheStatusShowsAnUpgradeFromItsFirstServer) {
 }
 
 TEST_F(UpgradeTest, ANewOperatorAloneBeginsNoUpgrade) {
-  RunPreviousRelease(metapb::UpgradeStatus::DELAY);
-  EXPECT_EQ(Shown("waitsFor"), "Delay");
-  EXPECT_EQ(Shown("rollbackTo"), "0.8.0");
-  RunPreviousRelease(metapb::UpgradeStatus::FINALIZED);
+  Restart();
+  Rounds(1);
   const Json finalized = Json::parse(R"({"finalized": true, "rollbackPossible": false,
-      "message": "the data needs release 0.9.0 or later"})");
+      "message": "the data needs release 0.10.0 or later"})");
   EXPECT_EQ(Status()["upgrade"], finalized);
   PatchSpec(R"({"hibernate": true})");
   Rounds(5);
@@ -130,24 +85,25 @@ TEST_F(UpgradeTest, ANewOperatorAloneBeginsNoUpgrade) {
 }
 
 TEST_F(UpgradeTest, AnUpgradeOfThePreviousReleaseGoesBackOnlyToThatRelease) {
-  RunPreviousRelease(metapb::UpgradeStatus::FINALIZED);
   SetImage(kNew);
   Rounds(3);
   EXPECT_EQ(Shown("waitsFor"), "OldServer");
   Upgrade();
-  EXPECT_EQ(Status()["featureVersion"], 14);
-  EXPECT_EQ(Shown("rollbackTo"), "0.9.0");
+  EXPECT_EQ(Status()["featureVersion"], 15);
+  EXPECT_EQ(Shown("rollbackTo"), "0.10.0");
   SetImage(kOld);
   Rounds(2);
   ExpectImageKept();
-  RunPreviousRelease(metapb::UpgradeStatus::FINALIZED);
+  SetImage(kPrevious);
+  Converge();
+  Report(metapb::UpgradeStatus::FINALIZED, "", shard::kFloor);
+  Rounds(1);
   EXPECT_THAT(Images(), ElementsAre(kPrevious));
   EXPECT_EQ(Shown("finalized"), true);
-  EXPECT_THAT(Events(), Contains("Normal UpgradeFinalized").Times(1));
+  EXPECT_THAT(Events(), Contains("Normal UpgradeFinalized").Times(0));
 }
 
 TEST_F(UpgradeTest, ANewImageThatFailsToStartCanBeRolledBack) {
-  RunPreviousRelease(metapb::UpgradeStatus::FINALIZED);
   on_start_ = [this](Json& pod) {
     CrashServer(pod);
     servers_.servers.erase(AddressOf(kube::NameOf(pod)));
@@ -155,21 +111,10 @@ TEST_F(UpgradeTest, ANewImageThatFailsToStartCanBeRolledBack) {
   SetImage(kNew);
   Rounds(5);
   EXPECT_EQ(Shown("waitsFor"), "ServerDown");
-  EXPECT_EQ(Shown("rollbackTo"), "0.9.0");
-}
-
-TEST_F(UpgradeTest, TheCountdownOfAnOlderLeaderIsShown) {
-  RunPreviousRelease(metapb::UpgradeStatus::DELAY);
-  servers_.upgrade->set_left_ms(3'600'000);
-  SetImage(kNew);
-  Rounds(3);
-  EXPECT_EQ(Shown("waitsFor"), "OldServer");
-  EXPECT_TRUE(Shown("finalizesAt").is_string());
-  EXPECT_THAT(Shown("message").dump(), HasSubstr("finalizes the upgrade to 0.9.0 at"));
+  EXPECT_EQ(Shown("rollbackTo"), "0.10.0");
 }
 
 TEST_F(UpgradeTest, HibernationDoesNotEndAnUpgradeOfThePreviousRelease) {
-  RunPreviousRelease(metapb::UpgradeStatus::FINALIZED);
   Upgrade();
   PatchSpec(R"({"hibernate": true})");
   Rounds(5);
@@ -194,8 +139,8 @@ TEST_F(UpgradeTest, ReadyDoesNotWaitForFinalization) {
   Finalize();
   Rounds(2);
   EXPECT_EQ(Status()["upgrade"], Json::parse(R"({"finalized": true, "rollbackPossible": false,
-      "message": "the data needs release 0.10.0 or later"})"));
-  EXPECT_EQ(Status()["featureVersion"], 15);
+      "message": "the data needs release 0.11.0 or later"})"));
+  EXPECT_EQ(Status()["featureVersion"], 16);
   EXPECT_THAT(Events(), Contains("Normal UpgradeFinalized").Times(1));
 }
 
@@ -225,31 +170,31 @@ TEST_F(UpgradeTest, NoRollbackIsPromisedWithoutMetasLeader) {
 
 TEST_F(UpgradeTest, ARollbackBeforeFinalizationReachesAllPods) {
   Upgrade();
-  SetImage(kOld);
-  servers_.upgrade.reset();
+  SetImage(kPrevious);
+  Report(metapb::UpgradeStatus::FINALIZED, "", shard::kFloor);
   Converge();
-  EXPECT_THAT(Images(), ElementsAre(kOld));
-  EXPECT_FALSE(Status().contains("upgrade"));
-  EXPECT_EQ(Status()["workingImage"], kOld);
+  EXPECT_THAT(Images(), ElementsAre(kPrevious));
+  EXPECT_EQ(Shown("finalized"), true);
+  EXPECT_EQ(Status()["workingImage"], kPrevious);
 }
 
 TEST_F(UpgradeTest, ARollbackBeyondTheDatasReleaseIsRefused) {
   Upgrade();
-  SetImage("old:0.7.0");
+  SetImage(kOld);
   Rounds(2);
   ExpectImageKept();
-  EXPECT_THAT(Message("Stalled"), HasSubstr("release 0.8.0 or later"));
+  EXPECT_THAT(Message("Stalled"), HasSubstr("release 0.10.0 or later"));
 }
 
 TEST_F(UpgradeTest, ARollbackAfterFinalizationRestartsNothing) {
   UpgradeForGood();
   const auto pods = PodUids();
-  SetImage(kOld);
+  SetImage(kPrevious);
   Rounds(3);
   ExpectImageKept();
   EXPECT_EQ(Condition("Available"), "True Serving");
   EXPECT_THAT(Message("Stalled"),
-              AllOf(HasSubstr(kOld), HasSubstr(kNew), HasSubstr("release 0.10.0 or later")));
+              AllOf(HasSubstr(kPrevious), HasSubstr(kNew), HasSubstr("release 0.11.0 or later")));
   SetImage(kNew);
   Converge();
   EXPECT_EQ(PodUids(), pods);
@@ -257,7 +202,7 @@ TEST_F(UpgradeTest, ARollbackAfterFinalizationRestartsNothing) {
 
 TEST_F(UpgradeTest, NewGroupsAndBackupsGetTheWorkingImage) {
   UpgradeForGood();
-  SetImage(kOld);
+  SetImage(kPrevious);
   PatchSpec(R"({"shards": {"count": 2}, "backup": {"store": {"url": "s3://b/p"}}})");
   const Json request{{"metadata", {{"name", "now"}, {"namespace", "shop"}}},
                      {"spec", {{"cluster", "my"}}}};
@@ -276,7 +221,7 @@ TEST_F(UpgradeTest, ANewOperatorWakesAClusterWithTheWorkingImage) {
   ASSERT_THAT(api_.NamesOf(kube::kPod), IsEmpty());
   EXPECT_EQ(Shown("rollbackPossible"), false);
   Restart();
-  SetImage(kOld);
+  SetImage(kPrevious);
   PatchSpec(R"({"hibernate": false})");
   Rounds(1);
   ExpectImageKept();
@@ -284,9 +229,9 @@ TEST_F(UpgradeTest, ANewOperatorWakesAClusterWithTheWorkingImage) {
 
 TEST_F(UpgradeTest, AFollowersOldCatalogDoesNotLowerTheVersion) {
   UpgradeForGood();
-  servers_.meta_level = 6;
+  servers_.meta_level = shard::kFloor.meta;
   servers_.meta_leader = absl::UnavailableError("no leader");
-  SetImage(kOld);
+  SetImage(kPrevious);
   Rounds(2);
   ExpectImageKept();
 }
@@ -294,15 +239,15 @@ TEST_F(UpgradeTest, AFollowersOldCatalogDoesNotLowerTheVersion) {
 TEST_F(UpgradeTest, AShardGroupShowsTheFinalizationWhileMetaIsDown) {
   Upgrade();
   servers_.meta = absl::UnavailableError("no answer");
-  ServerIn("my-shard-1-0").set_apply_level(15);
-  SetImage(kOld);
+  ServerIn("my-shard-1-0").set_apply_level(shard::kFinalized.groups);
+  SetImage(kPrevious);
   Rounds(2);
   ExpectImageKept();
 }
 
 TEST_F(UpgradeTest, AFinalizationThatOvertakesARollbackBringsTheImageBack) {
   Upgrade();
-  SetImage(kOld);
+  SetImage(kPrevious);
   Pass();
   ASSERT_EQ(api_.deletions.size(), 1);
   Finalize();
@@ -316,7 +261,7 @@ TEST_F(UpgradeTest, AFinalizationThatOvertakesARollbackBringsTheImageBack) {
 
 TEST_F(UpgradeTest, ThePodsNameTheImageIfTheStatusIsLostToo) {
   Upgrade();
-  SetImage(kOld);
+  SetImage(kPrevious);
   Rounds(1);
   Finalize();
   const Json lost = Json::parse(R"({"status": {"workingImage": null, "featureVersion": null}})");
@@ -327,12 +272,12 @@ TEST_F(UpgradeTest, ThePodsNameTheImageIfTheStatusIsLostToo) {
 
 TEST_F(UpgradeTest, AnOldImageUnderAnotherTagStopsOneMemberAndIsNeverKept) {
   UpgradeForGood();
-  SetImage("old:stable");
+  SetImage("previous:stable");
   Rounds(10);
   EXPECT_EQ(api_.deletions.size(), 1);
   EXPECT_EQ(Condition("Stalled"), "True ServersFail");
   EXPECT_EQ(Condition("Available"), "True Serving");
-  SetImage(kOld);
+  SetImage(kPrevious);
   Rounds(5);
   ExpectImageKept();
 }
@@ -342,44 +287,22 @@ TEST_F(UpgradeTest, TheTemplateNamesTheImageWithoutAStatusOrAReadyPod) {
   for (const char* pod : {"my-meta-0", "my-meta-1", "my-meta-2"}) ChangePod(pod, FailProbe);
   const Json lost = Json::parse(R"({"status": {"workingImage": null}})");
   ASSERT_TRUE(api_.PatchStatus(kube::kCluster, "shop", "my", lost).ok());
-  SetImage(kOld);
+  SetImage(kPrevious);
   Rounds(1);
-  ExpectImageKept();
-}
-
-TEST_F(UpgradeTest, AGroupThatIsAheadOfMetaKeepsItsImage) {
-  servers_.meta_level = 4;
-  SetImage("old:0.7.0");
-  Converge();
-  SetImage(kNew);
-  Rounds(3);
-  for (const char* pod : {"my-shard-1-0", "my-shard-1-1", "my-shard-1-2"}) {
-    ServerIn(pod).set_apply_level(13);
-  }
-  SetImage("old:0.7.0");
-  Rounds(15);
   ExpectImageKept();
 }
 
 TEST_F(UpgradeTest, ARefusedImageDoesNotHideAFullDisk) {
   UpgradeForGood();
-  SetImage(kOld);
+  SetImage(kPrevious);
   ServerIn("my-shard-1-0").set_trouble("the disk is full");
+  ServerIn("my-shard-1-0").set_trouble_code(shardpb::StatusReply::DISK_FULL);
   Rounds(1);
-  EXPECT_THAT(Message("Stalled"), AllOf(HasSubstr(kOld), HasSubstr("the disk is full")));
+  EXPECT_THAT(Message("Stalled"), AllOf(HasSubstr(kPrevious), HasSubstr("the disk is full")));
 }
 
-TEST_F(UpgradeTest, SecureSaysThatAnOldReleaseDisablesNoCommands) {
-  PatchSpec(R"({"config": {"proxy": {"disable-commands": "FLUSHALL"}}})");
-  Converge();
-  EXPECT_THAT(Message("Secure"), HasSubstr("disable-commands"));
-  Upgrade();
-  EXPECT_THAT(Message("Secure"), ::testing::Not(HasSubstr("disable-commands")));
-}
-
-TEST_F(UpgradeTest, AUsersOwnVersionNumbersAreNotRefused) {
-  Upgrade("own:0.8.1");
-  Finalize();
+TEST_F(UpgradeFixture, AUsersOwnVersionNumbersAreNotRefused) {
+  StartWith("own:0.8", shard::kFinalized.meta);
   SetImage("own:0.8.2");
   Converge();
   EXPECT_THAT(Images(), ElementsAre("own:0.8.2"));
@@ -387,7 +310,7 @@ TEST_F(UpgradeTest, AUsersOwnVersionNumbersAreNotRefused) {
 
 TEST_F(UpgradeTest, ARefusedImageDoesNotHideTheLossOfMeta) {
   UpgradeForGood();
-  SetImage(kOld);
+  SetImage(kPrevious);
   for (const char* pod : {"my-meta-0", "my-meta-1", "my-meta-2"}) LoseVolume(AddressOf(pod));
   Rounds(2);
   EXPECT_EQ(Condition("Stalled"), "True MetaLost");

@@ -311,15 +311,5 @@ TEST_F(UsersTest, NoUserIsRemovedBeforeTheObjectsAreListed) {
   EXPECT_THAT(servers_.calls, IsEmpty());
 }
 
-TEST_F(UsersTest, AnOlderReleaseIsNamedAsTheCause) {
-  servers_.user_calls = absl::UnimplementedError("no such call");
-  Declare("app");
-  Pass();
-  EXPECT_THAT(StateOf("app"), HasSubstr("UpgradeNeeded"));
-  servers_.user_calls = absl::OkStatus();
-  Poll();
-  EXPECT_THAT(StateOf("app"), HasSubstr("Applied"));
-}
-
 }  // namespace
 }  // namespace kdb::controller

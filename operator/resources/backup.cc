@@ -260,8 +260,7 @@ Desired RescueJob(const api::Cluster& cluster, const std::string& cluster_id,
                      {"acceptEmptySlots", rescue.accept_empty},
                      {"chooseAgain", rescue.choose_again}};
   Json job = JobTemplate(cluster, rescue.pods, run);
-  // It is no part of the stamp: it changes when a member restarts. An older image would refuse the
-  // flag.
+  // It is no part of the stamp: it changes when a member restarts.
   AddVariable("KDB_WHOLE_UNTIL", whole_until, &job["spec"]["template"]["spec"]);
   job["metadata"]["annotations"][kRequestAnnotation] = request.dump();
   return Owned(kube::kJob, cluster, RescueName(cluster), Json::object(), job);

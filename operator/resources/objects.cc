@@ -337,12 +337,11 @@ Json RestoredIn(const Json& identity) {
 }
 
 Desired CrossGroupRecord(const Cluster& cluster, const std::string& cluster_id,
-                         const std::set<std::string>& commands,
-                         const std::set<std::string>& need_one_group) {
+                         const std::set<std::string>& commands) {
   Json record = Kept(kube::kConfigMap, cluster, CrossGroupName(cluster), Labels(cluster, ""));
-  record["data"] = {{"clusterID", cluster_id},
-                    {"commands", fmt::format("{}\n", fmt::join(commands, "\n"))},
-                    {"needOneGroup", fmt::format("{}\n", fmt::join(need_one_group, "\n"))}};
+  const std::string lines = fmt::format("{}\n", fmt::join(commands, "\n"));
+  // The operator of the previous release ignores a record without `commands`.
+  record["data"] = {{"clusterID", cluster_id}, {"commands", lines}, {"needOneGroup", lines}};
   return {kube::kConfigMap, std::move(record)};
 }
 

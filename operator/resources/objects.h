@@ -75,8 +75,7 @@ kube::Json Identity(const api::Cluster& cluster, const std::string& cluster_id,
 // Returns the `restored` of an identity. Older operators recorded only its source.
 kube::Json RestoredIn(const kube::Json& identity);
 Desired CrossGroupRecord(const api::Cluster& cluster, const std::string& cluster_id,
-                         const std::set<std::string>& commands,
-                         const std::set<std::string>& need_one_group);
+                         const std::set<std::string>& commands);
 Defaults DefaultsOf(const kube::Json& identity);
 // Returns no files for a null Secret.
 Files FilesOf(const kube::Json& secret);

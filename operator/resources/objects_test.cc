@@ -11,7 +11,6 @@
 #include "operator/resources/names.h"
 #include "operator/resources/pods.h"
 #include "operator/resources/quantity.h"
-#include "operator/resources/settings.h"
 #include "operator/resources/spread.h"
 #include "operator/resources/yaml_test.h"
 #include "pkg/testing/golden.h"
@@ -231,7 +230,7 @@ TEST(PodsTest, TheChecksumIgnoresDefaultsAndOtherComponents) {
             plain);
 }
 
-TEST(PodsTest, SettingsThatThePreviousReleaseLacksGoByEnvironment) {
+TEST(PodsTest, NewerSettingsGoByEnvironment) {
   const Cluster cluster = Parse(R"({"image": "i", "config": {
       "meta": {"finalize-after": 0, "tick": "1s"}, "proxy": {"disable-commands": "KEYS,SORT"}}})");
   const Json meta = ServerPods(cluster, 0), proxy = ProxyPods(cluster);
@@ -251,23 +250,11 @@ TEST(PodsTest, OrderedDeletesGoByEnvironment) {
             (Json{{"name", "KDB_ORDERED_DELETES"}, {"value", "false"}}));
 }
 
-TEST(PodsTest, SizesGetASpellingOfThePreviousRelease) {
-  const std::map<std::string, std::string> sizes{{"128MB", "134217728"},      {"5m", "5000000"},
-                                                 {"1.5 gb", "1610612736"},    {".5Gi", "536870912"},
-                                                 {"1.0625GiB", "1140850688"}, {"1.5Gi", "1.5Gi"},
-                                                 {"1024MiB", "1024MiB"},      {"4096", "4096"},
-                                                 {"plenty", "plenty"}};
-  for (const auto& [given, passed] : sizes) {
-    EXPECT_EQ(SettingsForPod({{"memtable", given}, {"hash-check", "5m"}}).file,
-              (Json{{"memtable", passed}, {"hash-check", "5m"}}));
-  }
-}
-
 TEST(PodsTest, OnlyAdaptedSettingsChangeTheStyle) {
   const Cluster cluster = Parse(R"({"image": "i", "config": {"meta": {"finalize-after": "never"},
       "kv": {"memtable": "8MB"}, "proxy": {"max-bulk": "8MiB"}}})");
-  EXPECT_EQ(TemplateStamp(cluster, "meta"), "3a-" + PodChecksum(cluster, "meta"));
-  EXPECT_EQ(TemplateStamp(cluster, "shard"), "3a-" + PodChecksum(cluster, "shard"));
+  EXPECT_EQ(TemplateStamp(cluster, "meta"), "3b-" + PodChecksum(cluster, "meta"));
+  EXPECT_EQ(TemplateStamp(cluster, "shard"), "3-" + PodChecksum(cluster, "shard"));
   EXPECT_EQ(TemplateStamp(cluster, "proxy"), "3-" + PodChecksum(cluster, "proxy"));
 }
 

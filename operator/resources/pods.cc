@@ -20,8 +20,9 @@ using kube::Json;
 // Otherwise the new operator restarts all pods.
 constexpr int kStyle = 3;
 // Marks a template whose settings SettingsForPod has changed. An operator with another style keeps
-// such a template, also after a rollback of the operator.
-constexpr char kAdaptedSettingsStyle[] = "a";
+// such a template, also after a rollback of the operator. Take the next letter with every change
+// of SettingsForPod that affects an existing spec.
+constexpr char kAdaptedSettingsStyle[] = "b";
 
 constexpr int kUser = 65532;
 constexpr char kDefaultMemoryRequest[] = "256Mi";

@@ -189,7 +189,7 @@ Disturbance ChangeFields(const Stage& stage, const std::map<std::string, Json>& 
 }
 
 Json DrawSpec(Random& random) {
-  Json spec{{"image", kGoodImage}};
+  Json spec{{"image", kGoodImage}, {"tls", Json::parse(kWithoutTls)}};
   spec["meta"]["storage"]["size"] = "1Gi";
   spec["shards"]["storage"]["size"] = "10Gi";
   spec["shards"]["count"] = OneOf(random, {1, 1, 2});

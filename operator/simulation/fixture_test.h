@@ -31,6 +31,7 @@ class ScriptedTest : public ::testing::Test {
     Json spec = Json::parse(
         R"({"meta": {"storage": {"size": "1Gi"}}, "shards": {"storage": {"size": "10Gi"}}})");
     spec["image"] = kGoodImage;
+    spec["tls"] = Json::parse(kWithoutTls);
     spec.merge_patch(Json::parse(settings));
     ASSERT_EQ(rig_.Install(nodes, default_class, spec), Rig::State::kAtRest);
     person_.emplace(world_, rig_.controllers());

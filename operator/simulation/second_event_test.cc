@@ -348,17 +348,17 @@ TEST_F(SecondEventTest, ARescueWhosePodHangsStallsWithinTwoMinutes) {
 }
 
 TEST_F(SecondEventTest, RepairsUseTheWorkingImageWhileTheSpecsImageIsTooOld) {
-  Install(R"({"image": "kdb:0.8.0", "tls": {"cluster": false, "clients": "Disabled"}})");
-  Change(R"({"image": "kdb:0.7.0"})");
+  Install(R"({"image": "kdb:0.11.0"})");
+  Change(R"({"image": "kdb:0.10.0"})");
   LoseVolume("my-shard-1-1");
   world_.Delete(kube::kStatefulSet, "my-meta");
   Ticks(60);
   EXPECT_EQ(Settle(), "ImageTooOld");
   EXPECT_EQ(kube::TextAt(world_.Cluster(), "/status/members"), "6/6");
   for (const Json* pod : world_.All(kube::kPod)) {
-    EXPECT_EQ(kube::TextAt(*pod, "/spec/containers/0/image"), "kdb:0.8.0");
+    EXPECT_EQ(kube::TextAt(*pod, "/spec/containers/0/image"), "kdb:0.11.0");
   }
-  Change(R"({"image": "kdb:0.8.0"})");
+  Change(R"({"image": "kdb:0.11.0"})");
   EXPECT_EQ(Settle(), "Healthy");
 }
 

@@ -4,6 +4,7 @@
 
 #include "operator/tasks/roster.h"
 #include "pkg/base/status.h"
+#include "pkg/shard/feature_versions.h"
 #include "pkg/shard/group_state.h"
 
 namespace kdb::simulation {
@@ -86,6 +87,8 @@ absl::StatusOr<shardpb::StatusReply> Servers::Status(const std::string& address)
   reply.set_cluster_id(kClusterId);
   reply.set_gid(volume->gid);
   reply.set_member_id(volume->member);
+  reply.set_known_apply_level(shard::kFinalized.OfGroup(volume->gid));
+  if (volume->gid != 0) reply.set_apply_level(shard::kFinalized.groups);
   reply.set_term(volume->term);
   reply.set_last_index(IndexAt(volume->whole_until_ms));
   reply.set_bytes(volume->gid == 0 ? 0 : kGroupBytes);
@@ -139,7 +142,7 @@ absl::Status Servers::Found(uint64_t gid, const std::vector<std::string>& addres
   if (moves.IsRetired(gid)) return absl::FailedPreconditionError("ids are never reused");
   for (const std::string& address : addresses) KDB_RETURN_IF_ERROR(CheckEmpty(address));
   catalog.set_cluster_id(kClusterId);
-  catalog.set_apply_level(6);
+  catalog.set_apply_level(shard::kFinalized.meta);
   catalog::Group& group = gid == 0 ? *catalog.mutable_meta() : *catalog.add_groups();
   group.Clear();
   group.set_gid(gid);

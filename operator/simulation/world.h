@@ -21,8 +21,10 @@ using kube::Json;
 
 inline constexpr char kNamespace[] = "shop";
 inline constexpr char kName[] = "my";
-inline constexpr char kGoodImage[] = "eraftkdb/eraftkdb:0.1.0";  // it has no TLS
-inline constexpr char kMissingImage[] = "eraftkdb/missing:0.1.0";
+inline constexpr char kGoodImage[] = "eraftkdb/eraftkdb:latest";
+inline constexpr char kMissingImage[] = "eraftkdb/missing:latest";
+// The simulation has no TLS.
+inline constexpr char kWithoutTls[] = R"({"cluster": false, "clients": "Disabled"})";
 inline constexpr char kMissingSecret[] = "typo";
 inline constexpr char kLateSecret[] = "external";
 inline constexpr char kBadSetting[] = "block-cache";  // a server exits if it has this setting

@@ -5,7 +5,6 @@
 
 #include <set>
 #include <string>
-#include <string_view>
 
 #include "absl/strings/str_split.h"
 #include "operator/resources/names.h"
@@ -17,34 +16,21 @@
 namespace kdb::tasks {
 namespace {
 
+// The commands that clients have used, and that no cross-shard transaction can run.
 using Commands = std::set<std::string>;
 
-// The commands with keys of several slots that clients have used.
-struct UsedCommands {
-  Commands atomic;     // these fail across groups if a server or proxy cannot run rounds
-  Commands one_group;  // no round could run these when they were counted
-
-  bool operator==(const UsedCommands&) const = default;
-};
-
-// The record of an earlier cluster of this name does not count. Operators before 0.6.0 did not
-// write needOneGroup.
-UsedCommands RecordedCommands(const Scope& scope, const kube::Json& record) {
+// The record of an earlier cluster of this name does not count.
+Commands RecordedCommands(const Scope& scope, const kube::Json& record) {
   if (kube::TextAt(record, "/data/clusterID") != scope.cluster_id) return {};
-  const auto lines = [&](const char* path) -> Commands {
-    return absl::StrSplit(kube::TextAt(record, path), '\n', absl::SkipEmpty());
-  };
-  return {.atomic = lines("/data/commands"), .one_group = lines("/data/needOneGroup")};
+  return absl::StrSplit(kube::TextAt(record, "/data/needOneGroup"), '\n', absl::SkipEmpty());
 }
 
-UsedCommands WithCounted(UsedCommands used, const metapb::ListCrossSlotReply& seen) {
+Commands WithCounted(Commands used, const metapb::ListCrossSlotReply& seen) {
   for (const metapb::CrossSlotCount& count : seen.counts()) {
-    if (!count.atomic() || count.count() == 0) continue;
-    used.atomic.insert(count.command());
-    if (count.needs_one_group()) used.one_group.insert(count.command());
+    if (count.atomic() && count.needs_one_group() && count.count() > 0)
+      used.insert(count.command());
   }
-  used.atomic.insert(seen.remembered().begin(), seen.remembered().end());
-  used.one_group.insert(seen.remembered().begin(), seen.remembered().end());
+  used.insert(seen.remembered().begin(), seen.remembered().end());
   return used;
 }
 
@@ -57,27 +43,16 @@ bool NeedsCrossGroupCheck(const Scope& scope) {
 }
 
 // The counts stay out of the message: they change all the time.
-Outcome Hold(const Scope& scope, const Commands& commands, std::string_view why,
-             std::string_view remedy) {
+Outcome Hold(const Scope& scope, const Commands& commands) {
   if (commands.empty()) return Done();
   return Fail("CrossGroupCommands",
               fmt::format("clients have used keys of several slots in: {}. With more than one "
-                          "group, these commands can fail with CROSSSLOT{}. Set "
-                          "spec.shards.allowCrossGroup to scale out anyway. Or {}, reset the "
+                          "group, these commands can fail with CROSSSLOT. Set "
+                          "spec.shards.allowCrossGroup to scale out anyway. Or stop using SWAPDB, "
+                          "and move the others out of transactions and scripts, reset the "
                           "counts that `kdbctl rebalance --dry-run` shows, and then delete the "
                           "ConfigMap {}",
-                          fmt::join(commands, ", "), why, remedy,
-                          resources::CrossGroupName(scope.cluster)));
-}
-
-Outcome HoldFor(const Scope& scope, const UsedCommands& used, bool runs_rounds) {
-  if (runs_rounds) {
-    return Hold(scope, used.one_group, "",
-                "stop using SWAPDB, and move the others out of transactions and scripts");
-  }
-  return Hold(scope, used.atomic,
-              " until all servers and proxies run 0.6.0 or later, and have reported",
-              "give such keys a common {tag}");
+                          fmt::join(commands, ", "), resources::CrossGroupName(scope.cluster)));
 }
 
 Outcome AwaitProxies(const Scope& scope) {
@@ -104,13 +79,11 @@ Outcome RecordCrossGroup(Scope& scope) {
   const api::Spread spread = cluster.sharing.spread;
   const bool splits = spread == api::Spread::kAll ||
                       (spread == api::Spread::kUnset && !shard::IsDatabase0Pinned(*scope.catalog));
-  scope.many_cross_group =
-      cluster.shard_groups > 1 && splits && seen->runs_rounds() && seen->many_atomic();
-  const UsedCommands known = record == nullptr ? UsedCommands() : RecordedCommands(scope, *record);
-  const UsedCommands used = WithCounted(known, *seen);
+  scope.many_cross_group = cluster.shard_groups > 1 && splits && seen->many_atomic();
+  const Commands known = record == nullptr ? Commands() : RecordedCommands(scope, *record);
+  const Commands used = WithCounted(known, *seen);
   if (used != known) {
-    return ApplyAll(scope, {resources::CrossGroupRecord(cluster, scope.cluster_id, used.atomic,
-                                                        used.one_group)});
+    return ApplyAll(scope, {resources::CrossGroupRecord(cluster, scope.cluster_id, used)});
   }
   // Meta forgets only what the store shows, because the next record is made from that.
   if (seen->remembered().empty()) return Done();
@@ -126,21 +99,14 @@ Outcome CheckRecordedCommands(Scope& scope) {
       scope.api.Get(kube::kConfigMap, scope.cluster.ns, resources::CrossGroupName(scope.cluster));
   if (absl::IsNotFound(record.status())) return Done();
   if (!record.ok()) return Retry(ScalingReason(scope), record.status());
-  const UsedCommands used = RecordedCommands(scope, *record);
-  if (used.atomic.empty()) return Done();
-  // These hold until a person ends the record, so the hold does not flap while meta is away.
-  if (!used.one_group.empty()) return HoldFor(scope, used, /*runs_rounds=*/true);
-  const absl::StatusOr<metapb::ListCrossSlotReply> seen = scope.database.ListCrossSlot();
-  if (!seen.ok()) return Retry(ScalingReason(scope), seen.status());
-  Outcome held = HoldFor(scope, used, seen->runs_rounds());
-  return !held.done() || seen->complete() ? held : AwaitProxies(scope);
+  return Hold(scope, RecordedCommands(scope, *record));
 }
 
 Outcome CheckCountedCommands(Scope& scope) {
   if (!NeedsCrossGroupCheck(scope)) return Done();
   const absl::StatusOr<metapb::ListCrossSlotReply> seen = scope.database.ListCrossSlot();
   if (!seen.ok()) return Retry(ScalingReason(scope), seen.status());
-  Outcome held = HoldFor(scope, WithCounted({}, *seen), seen->runs_rounds());
+  Outcome held = Hold(scope, WithCounted({}, *seen));
   return !held.done() || seen->complete() ? held : AwaitProxies(scope);
 }
 

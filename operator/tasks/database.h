@@ -66,24 +66,21 @@ class Database {
   virtual absl::Status Cordon(uint64_t gid, uint64_t member, std::chrono::milliseconds ttl) = 0;
   virtual absl::Status TransferLeader(uint64_t gid, uint64_t member) = 0;
 
-  // These are described in proto/meta.proto. They need meta's apply level 2.
+  // These are described in proto/meta.proto.
   virtual absl::Status SetGroups(const std::vector<uint64_t>& gids) = 0;
   virtual absl::Status Leave(uint64_t gid) = 0;
   virtual absl::StatusOr<metapb::ListMovesReply> ListMoves() = 0;
   virtual absl::StatusOr<metapb::ListCrossSlotReply> ListCrossSlot() = 0;
   virtual absl::Status ForgetCommands(const std::vector<std::string>& commands) = 0;
-  // These need meta's apply level 3.
   virtual absl::StatusOr<metapb::UsersReply> ListUsers() = 0;
   virtual absl::Status ChangeUsers(const std::vector<catalog::UserChange>& changes) = 0;
-  // This needs meta's apply level 4.
   virtual absl::StatusOr<rescuepb::SurveyReply> SurveyRescue() = 0;
-  // These need meta's apply level 6. PlanGroups is a dry run of SetGroups.
+  // A dry run of SetGroups.
   virtual absl::StatusOr<metapb::Plan> PlanGroups(const std::vector<uint64_t>& gids) = 0;
   virtual absl::Status SetBalance(const metapb::SetBalanceRequest& request) = 0;
-  // This needs meta's apply level 8.
   virtual absl::Status ChangeRole(const catalog::RoleStep& step) = 0;
 
-  // These ask the group that owns the database. UNIMPLEMENTED: it runs an older release.
+  // These ask the group that owns the database.
   virtual absl::StatusOr<limitspb::Database> GetLimit(const catalog::Catalog& catalog,
                                                       uint32_t database) = 0;
   virtual absl::StatusOr<limitspb::SetReply> SetLimit(const catalog::Catalog& catalog,

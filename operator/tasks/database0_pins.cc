@@ -57,11 +57,6 @@ Outcome SetPinsForSpread(Scope& scope) {
   const api::Spread spread = scope.cluster.sharing.spread;
   if (spread == api::Spread::kUnset) return Done();
   if (spread == api::Spread::kAll) return LogPinChange(scope, ReleaseOfDatabase0(*scope.catalog));
-  if (scope.catalog->apply_level() < kMetaLevelOfWeights) {
-    return Fail("UpgradeNeeded",
-                "spec.shards.spread needs release 0.8.0 or later in all servers: set a newer "
-                "spec.image, or remove the field");
-  }
   if (const std::optional<uint64_t> gid = GroupWithUnknownDatabases(scope)) {
     // The old pins keep database 0 together, so a silent group does not hold back the new list.
     if (shard::IsDatabase0Pinned(*scope.catalog)) return Done();

@@ -3,12 +3,9 @@
 #include <string>
 
 #include "operator/resources/names.h"
-#include "operator/tasks/images.h"
 
 namespace kdb::tasks {
 namespace {
-
-constexpr char kFirstReleaseWithTls[] = "0.3.0";
 
 api::PodTls TlsOfTemplate(const kube::Object& owner) {
   return owner == nullptr ? api::PodTls()
@@ -26,9 +23,7 @@ resources::Defaults DefaultsOf(const Scope& scope) {
     return resources::DefaultsOf(*identity);
   }
   if (cluster.cluster_id.empty()) {
-    // A tag such as v0.1 may be the user's own number, and must not turn TLS off.
-    const bool tls = !IsTaggedBefore(cluster.image, kFirstReleaseWithTls, /*least_numbers=*/3);
-    return {.network_policy = true, .cluster_tls = tls, .client_tls = tls};
+    return {.network_policy = true, .cluster_tls = true, .client_tls = true};
   }
   // The record is lost, so the cluster stays as it is.
   return {.network_policy = get(kube::kNetworkPolicy, resources::PolicyName(cluster)) != nullptr,

@@ -6,8 +6,8 @@
 
 namespace kdb::tasks {
 
-// A new cluster gets all protections that its image supports. An older one may have clients that
-// they would lock out, so it keeps what was recorded when it was founded.
+// A new cluster gets all protections. An older one may have clients that they would lock out, so it
+// keeps what was recorded when it was founded.
 resources::Defaults DefaultsOf(const Scope& scope);
 
 // The TLS that the pods should have in the end.

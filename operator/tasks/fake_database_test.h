@@ -14,6 +14,7 @@
 #include "operator/tasks/fake_moves_test.h"
 #include "operator/tasks/sharing/fake_sharing_test.h"
 #include "pkg/base/status.h"
+#include "pkg/shard/feature_versions.h"
 
 namespace kdb::tasks {
 
@@ -28,7 +29,6 @@ struct FakeServers {
   absl::Status inspecting = absl::OkStatus();
   absl::Status founding = absl::OkStatus();
   absl::Status set_groups = absl::OkStatus();
-  absl::Status user_calls = absl::OkStatus();
   absl::Status limit_calls = absl::OkStatus();
   absl::Status role_calls = absl::OkStatus();
   std::optional<metapb::StandbyProgress> replayer;  // its last report
@@ -36,7 +36,8 @@ struct FakeServers {
   metapb::Plan plan;
   metapb::BalanceStatus balancer;
   std::optional<metapb::UpgradeStatus> upgrade;
-  uint32_t meta_level = 2;
+  shard::FeatureVersions release = shard::kFinalized;  // of the servers that start from now on
+  uint32_t meta_level = shard::kFinalized.meta;
   int64_t log_time_ms = 1'800'000'000'000;  // of the last entry of every member
   uint64_t last_member = 10;  // the id of the member that was added last, in any group
   metapb::ListCrossSlotReply cross_slot;
@@ -54,6 +55,11 @@ struct FakeServers {
 
   FakeServers() { cross_slot.set_complete(true); }
 
+  // The servers will run the previous release, in an upgrade that was never finalized.
+  void StartBelowFloor() {
+    release = shard::kFloor;
+    meta_level = release.meta - 1;
+  }
   absl::Status Note(std::string call) {
     if (!may_write()) return absl::UnavailableError("no answer");
     calls.push_back(std::move(call));
@@ -79,7 +85,8 @@ struct FakeServers {
     shardpb::StatusReply& server = servers[address];
     server.set_uuid(uuid);
     server.set_role("passive");
-    server.set_version("0.1.0");
+    server.set_version(std::string(release.release));
+    server.set_known_apply_level(address.ends_with(":8080") ? release.meta : release.groups);
   }
   // The servers become members 1, 2, ...; the first leads.
   void Born(uint64_t gid, const std::vector<std::string>& addresses, catalog::Group* group) {
@@ -285,7 +292,6 @@ class FakeDatabase final : public Database {
     return absl::OkStatus();
   }
   absl::StatusOr<metapb::UsersReply> ListUsers() override {
-    KDB_RETURN_IF_ERROR(servers_.user_calls);
     metapb::UsersReply reply;
     *reply.mutable_users() = servers_.catalog.users();
     return reply;

@@ -1,5 +1,6 @@
-// A server refuses data of a feature version that its release lacks. If spec.image names such a
-// release, the whole pass works with the last image that has served the data.
+// A server refuses data of a feature version that its release lacks, and members that are too old.
+// If spec.image names such a release, the whole pass works with the last image that has served the
+// data. This is also the only place that checks the floor.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -10,12 +11,16 @@
 #include "operator/resources/pods.h"
 #include "operator/tasks/images.h"
 #include "operator/tasks/pods.h"
+#include "operator/tasks/restarting/templates.h"
 #include "operator/tasks/tasks.h"
 #include "pkg/base/status.h"
 #include "pkg/shard/feature_versions.h"
 
 namespace kdb::tasks {
 namespace {
+
+constexpr char kOwnTagAdvice[] =
+    "If the tag is your own number, name the image by its digest alone";
 
 // Only meta's leader overrules the last status, because a follower's catalog may be old. Shard
 // groups count too: a recovered meta group may be behind them.
@@ -28,35 +33,21 @@ shard::FeatureVersions VersionsOfData(const Scope& scope) {
     if (server.status->cluster_id() != scope.cluster_id) continue;
     groups = std::max(groups, server.status->apply_level());
   }
-  if (meta < shard::kRelease08.meta && groups < shard::kRelease08.groups) return {};
+  if (!shard::Supports(0, meta, shard::kFloor) && !shard::Supports(1, groups, shard::kFloor)) {
+    return {};
+  }
   return shard::Newer(shard::ReleaseAtMeta(meta), shard::ReleaseAtGroups(groups));
 }
 
-bool MetaHasVersion(const Scope& scope) {
-  return scope.catalog && scope.catalog->apply_level() >= scope.versions.meta;
-}
-
-// Meta restarts last, so its image has worked in the shard groups too. But in an upgrade from
-// before 0.8.0, the shard groups raise their version while meta still has the old image.
-uint64_t GroupWithWorkingImage(const Scope& scope) {
-  if (MetaHasVersion(scope)) return 0;
-  for (const Server& server : scope.servers) {
-    if (server.status && server.status->apply_level() >= scope.versions.groups) return server.gid;
-  }
-  return 0;
-}
-
-// Returns the group's ready pods with the newest release, if that release reads the data. The
-// upgrade may still be finalized early in a rollback, so an older server proves nothing.
-std::vector<kube::Object> PodsOfNewestRelease(const Scope& scope, uint64_t gid) {
-  uint32_t newest = scope.versions.OfGroup(gid);
-  // Release 0.8.0 does not report the version that it supports.
-  if (MetaHasVersion(scope) && scope.versions.meta < shard::kRelease09.meta) newest = 0;
-  for (const Server* server : scope.Group(gid)) {
+// Returns meta's ready pods with the newest release, if that release reads the data. The upgrade
+// may still be finalized early in a rollback, so an older server proves nothing.
+std::vector<kube::Object> MetaPodsOfNewestRelease(const Scope& scope) {
+  uint32_t newest = scope.versions.meta;
+  for (const Server* server : scope.Group(0)) {
     if (server->status) newest = std::max(newest, server->status->known_apply_level());
   }
   std::vector<kube::Object> pods;
-  for (const Server* server : scope.Group(gid)) {
+  for (const Server* server : scope.Group(0)) {
     if (!server->status || server->status->known_apply_level() < newest) continue;
     kube::Object pod = scope.PodOf(*server);
     if (pod != nullptr && IsReady(*pod)) pods.push_back(std::move(pod));
@@ -64,25 +55,24 @@ std::vector<kube::Object> PodsOfNewestRelease(const Scope& scope, uint64_t gid) 
   return pods;
 }
 
-std::string ImageOfServer(const kube::Json& pod, uint64_t gid) {
+std::string ImageOfMeta(const kube::Json& pod) {
   for (const kube::Json& container : kube::PartAt(pod, "/spec/containers")) {
-    if (kube::TextAt(container, "/name") == resources::ContainerName(gid)) {
+    if (kube::TextAt(container, "/name") == resources::ContainerName(0)) {
       return kube::TextAt(container, "/image");
     }
   }
   return "";
 }
 
-// A pod's own image comes late: admission may have renamed the image, and a new name would restart
-// all pods.
+// Meta restarts last, so its image has worked in the shard groups too. A pod's own image comes
+// late: admission may have renamed the image, and a new name would restart all pods.
 absl::StatusOr<std::string> FindWorkingImage(const Scope& scope) {
-  const uint64_t gid = GroupWithWorkingImage(scope);
-  const std::vector<kube::Object> pods = PodsOfNewestRelease(scope, gid);
+  const std::vector<kube::Object> pods = MetaPodsOfNewestRelease(scope);
   std::string of_template;
-  if (const kube::Object set = scope.SetOf(gid)) {
+  if (const kube::Object set = scope.SetOf(0)) {
     const kube::Json& wanted = kube::PartAt(*set, "/spec/template");
     const std::string stamp = kube::AnnotationOf(wanted, resources::kStampAnnotation);
-    of_template = ImageOfServer(wanted, gid);
+    of_template = ImageOfMeta(wanted);
     for (const kube::Object& pod : pods) {
       if (kube::AnnotationOf(*pod, resources::kStampAnnotation) == stamp) return of_template;
     }
@@ -93,14 +83,73 @@ absl::StatusOr<std::string> FindWorkingImage(const Scope& scope) {
   // The store has only the first container, which may be a sidecar.
   KDB_ASSIGN_OR_RETURN(const kube::Json pod,
                        scope.api.Get(kube::kPod, scope.cluster.ns, kube::NameOf(*pods.front())));
-  return ImageOfServer(pod, gid);
+  return ImageOfMeta(pod);
+}
+
+// Returns the image with which a lost meta pod would return. Empty: the cluster is stopped.
+std::string RunningImage(const Scope& scope) {
+  const kube::Object set = scope.SetOf(0);
+  if (set == nullptr) return kube::TextAt(scope.cluster.status, "/workingImage");
+  return kube::At<int>(*set, "/spec/replicas", 0) == 0 ? "" : ImageOfMeta(RestingTemplate(*set));
+}
+
+// For data that is not known to have reached the floor. A new cluster is below the floor for a
+// moment, and so is old data that this release has just opened.
+bool StaysBelowFloor(const Scope& scope) {
+  if (scope.roster.founding) return false;
+  if (!scope.catalog) return scope.cluster.status.contains("workingImage");
+  return std::ranges::any_of(scope.Group(0), [](const Server* server) {
+    return server->status &&
+           !shard::Supports(0, server->status->known_apply_level(), shard::kFinalized);
+  });
+}
+
+Outcome UpgradeNeeded(const Scope& scope) {
+  const absl::Status below = shard::CheckFloor(0, scope.catalog ? scope.catalog->apply_level() : 0);
+  return Fail(
+      kUpgradeNeeded,
+      fmt::format("{0}. On Kubernetes, set spec.image to release {1}, wait for the rolling "
+                  "restart, and run `kubectl -n {2} exec {3} -- kdbctl upgrade finalize --yes`. "
+                  "Or set spec.hibernate to true, wait until no pod is left, and wake the cluster "
+                  "with the new image",
+                  std::string(below.message()), shard::kFloor.release, scope.cluster.ns,
+                  resources::PodName(scope.cluster, 0, 0)));
+}
+
+// A server of this release would stay out of its group, and a proxy would serve nothing. A stopped
+// cluster may get any image.
+void ChooseImageBelowFloor(Scope& scope) {
+  scope.working_image = RunningImage(scope);
+  if (scope.working_image.empty()) return;
+  scope.floor = UpgradeNeeded(scope);
+  // If the old servers have a high tag, the tags are the user's own numbers.
+  if (IsTaggedSince(scope.image, shard::kFinalized.release) &&
+      !IsTaggedSince(scope.working_image, shard::kFinalized.release)) {
+    scope.refused_image = std::exchange(scope.image, scope.working_image);
+  }
+}
+
+// There is no working image to go on with. A tag such as v0.1 may be the user's own number.
+Outcome CheckImageOfNewCluster(const Scope& scope) {
+  if (scope.cluster.deleting ||
+      !IsTaggedBefore(scope.image, shard::kFloor.release, /*least_numbers=*/3)) {
+    return Done();
+  }
+  return Fail("ImageTooOld",
+              fmt::format("the tag of {0} names a release before {1}, so the cluster is not "
+                          "created. Set spec.image to release {1} or later. {2}",
+                          scope.image, shard::kFloor.release, kOwnTagAdvice));
 }
 
 }  // namespace
 
 Outcome ChooseImage(Scope& scope) {
   scope.versions = VersionsOfData(scope);
-  if (scope.versions.release.empty()) return Done();
+  if (scope.versions.release.empty()) {
+    if (scope.cluster_id.empty() && !scope.IsFounded()) return CheckImageOfNewCluster(scope);
+    if (StaysBelowFloor(scope)) ChooseImageBelowFloor(scope);
+    return Done();
+  }
   absl::StatusOr<std::string> working = FindWorkingImage(scope);
   if (!working.ok()) return ApiError(working.status());
   scope.working_image = *std::move(working);
@@ -113,16 +162,24 @@ Outcome ChooseImage(Scope& scope) {
   return Done();
 }
 
-Outcome ReportOldImage(Scope& scope) {
+Outcome ReportRefusedImage(Scope& scope) {
   if (scope.refused_image.empty()) return Done();
+  if (!scope.floor.done()) {
+    return Fail(kUpgradeNeeded,
+                fmt::format("all pods keep {} instead of {}, because {}. {}", scope.image,
+                            scope.refused_image, scope.floor.message, kOwnTagAdvice));
+  }
+  const bool may_be_restored = !IsTaggedBefore(scope.refused_image, shard::kFloor.release);
   return Fail(
       "ImageTooOld",
-      fmt::format("the tag of {0} names a release that cannot read this cluster's data (feature "
-                  "version {1}), so all pods keep {2}. Set spec.image to release {3} or later, for "
-                  "example with `helm upgrade`. To run the older release, restore a backup from "
-                  "before the upgrade into a new KDBCluster. If the tag is your own "
-                  "number, name the image by its digest alone",
-                  scope.refused_image, scope.versions.groups, scope.image, scope.versions.release));
+      fmt::format("the tag of {} names a release that cannot read this cluster's data (feature "
+                  "version {}), so all pods keep {}. Set spec.image to release {} or later, for "
+                  "example with `helm upgrade`. {}{}",
+                  scope.refused_image, scope.versions.groups, scope.image, scope.versions.release,
+                  may_be_restored ? "To run the older release, restore a backup from before the "
+                                    "upgrade into a new KDBCluster. "
+                                  : "",
+                  kOwnTagAdvice));
 }
 
 }  // namespace kdb::tasks

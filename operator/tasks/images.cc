@@ -22,14 +22,22 @@ std::optional<std::pair<int, int>> MajorAndMinor(std::string_view tag, size_t le
   return parsed ? std::optional(version) : std::nullopt;
 }
 
+std::optional<std::pair<int, int>> VersionInTag(const std::string& image, size_t least_numbers) {
+  const std::string name = image.substr(0, image.find('@'));
+  const size_t colon = name.find_last_of(":/");
+  if (colon == name.npos || name[colon] != ':') return std::nullopt;
+  return MajorAndMinor(name.substr(colon + 1), least_numbers);
+}
+
 }  // namespace
 
 bool IsTaggedBefore(const std::string& image, std::string_view release, size_t least_numbers) {
-  const std::string name = image.substr(0, image.find('@'));
-  const size_t colon = name.find_last_of(":/");
-  if (colon == name.npos || name[colon] != ':') return false;
-  const auto version = MajorAndMinor(name.substr(colon + 1), least_numbers);
+  const auto version = VersionInTag(image, least_numbers);
   return version && version < MajorAndMinor(release, least_numbers);
+}
+
+bool IsTaggedSince(const std::string& image, std::string_view release) {
+  return VersionInTag(image, 2) && !IsTaggedBefore(image, release);
 }
 
 }  // namespace kdb::tasks

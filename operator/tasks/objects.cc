@@ -85,12 +85,18 @@ void KeepRestartMark(const Scope& scope, const kube::Object& present, Json* set)
   if (!mark.empty()) (*set)["spec"]["template"]["metadata"]["annotations"][kRestartMark] = mark;
 }
 
+// Below the floor, an image without a version in its tag may be too new. Its proxies would serve
+// nothing, so they wait until all servers have shown that the image works.
+bool ProxiesAwaitServers(const Scope& scope) {
+  return !scope.floor.done() && scope.image != scope.working_image;
+}
+
 void KeepPresentParts(const Scope& scope, const Json& present, resources::Desired* desired) {
   if (desired->kind == kube::kStatefulSet) KeepClaimTemplates(present, &desired->object);
   if (desired->kind != kube::kDeployment || resources::IsOfBackups(present)) return;
-  if (const auto stamp = StampOfKeptTemplate(scope, present)) {
+  if (ProxiesAwaitServers(scope) || StampOfKeptTemplate(scope, present)) {
     desired->object["spec"]["template"] = kube::PartAt(present, "/spec/template");
-    desired->object["metadata"]["annotations"][resources::kStampAnnotation] = *stamp;
+    desired->object["metadata"]["annotations"][resources::kStampAnnotation] = StampOf(present);
   }
 }
 

@@ -14,6 +14,8 @@ namespace kdb::tasks {
 
 // The reason while slots move although the number of groups is as specified.
 inline constexpr char kMovingSlots[] = "MovingSlots";
+// The reason for a change that is refused because the cluster runs below the floor.
+inline constexpr char kUpgradeNeeded[] = "UpgradeNeeded";
 
 // The object of a wait. controller/stall_watch.h turns a wait without progress into Stalled.
 struct Awaited {

@@ -34,7 +34,6 @@ struct RescueMemory {
   std::optional<std::chrono::nanoseconds> old_catalog_since;
 };
 
-constexpr uint32_t kMetaLevelOfRescues = 4;
 // A healthy proxy reports a new catalog to meta well within this time.
 constexpr std::chrono::seconds kOldCatalogPatience{20};
 
@@ -252,11 +251,6 @@ Outcome FollowRescue(Scope& scope, const kube::Json& job, const kube::Json& want
 }
 
 Outcome AdvanceRescue(Scope& scope, const kube::Object& job) {
-  if (scope.catalog->apply_level() < kMetaLevelOfRescues) {
-    return Fail(
-        "UpgradeNeeded",
-        "some meta servers run a release without quorum-loss recovery: set a newer spec.image");
-  }
   // A follower's catalog may lack the targets that meta has recorded.
   if (!scope.moves)
     return Wait("MetaUnavailable", "the quorum-loss recovery waits for meta's leader to answer",

@@ -16,12 +16,13 @@ kube::Object ProxyDeployment(const Scope& scope) {
   return scope.store.Get(kube::kDeployment, scope.cluster.ns, resources::ProxyName(scope.cluster));
 }
 
-// Returns the stamp that the pods of this owner should have. The owner may be null.
+// Returns the stamp that the pods of this owner should have. The owner may be null. A kept template
+// may have no stamp.
 std::string WantedStamp(const Scope& scope, const kube::Object& owner,
                         const std::string& component) {
-  const auto kept = owner == nullptr ? std::nullopt : StampOfKeptTemplate(scope, *owner);
-  if (!kept) return resources::TemplateStamp(scope.cluster, component);
-  return kept->starts_with("1-") ? "" : *kept;  // pods of release 0.1.0 have no stamp
+  const bool is_kept = owner != nullptr && StampOfKeptTemplate(scope, *owner);
+  return is_kept ? StampOf(RestingTemplate(*owner))
+                 : resources::TemplateStamp(scope.cluster, component);
 }
 
 // A Deployment does not count a pod that is ending, but that proxy still serves its clients.
@@ -44,27 +45,12 @@ std::string StampOf(const kube::Json& object) {
   return kube::AnnotationOf(object, resources::kStampAnnotation);
 }
 
-bool LacksSettings(const Scope& scope, const kube::Json& owner) {
-  const kube::Json& volumes = kube::PartAt(owner, "/spec/template/spec/volumes");
-  return std::any_of(volumes.begin(), volumes.end(), [&](const kube::Json& volume) {
-    const std::string name = kube::TextAt(volume, "/configMap/name");
-    return kube::TextAt(volume, "/name") == "settings" && !name.empty() &&
-           scope.store.Get(kube::kConfigMap, scope.cluster.ns, name) == nullptr;
-  });
-}
-
 std::optional<std::string> StampOfKeptTemplate(const Scope& scope, const kube::Json& owner) {
   const api::Cluster& cluster = scope.cluster;
   const std::string component = kube::LabelOf(owner, resources::kComponentLabel);
   std::string stamp = StampOf(owner);
-  if (stamp == resources::TemplateStamp(cluster, component) || LacksSettings(scope, owner)) {
-    return std::nullopt;
-  }
+  if (stamp == resources::TemplateStamp(cluster, component)) return std::nullopt;
   const std::string checksum = "-" + resources::PodChecksum(cluster, component);
-  // Release 0.1.0 wrote no stamp. Its template is that of the generation that it saw last.
-  if (stamp.empty() && scope.memory.inherited_generation == cluster.generation) {
-    stamp = "1" + checksum;
-  }
   // The spec's template may select only the nodes of the group that replaces this one.
   if (!stamp.empty() && cluster.HasOtherArchitecture(GroupOfObject(owner)) &&
       resources::TlsOf(RestingTemplate(owner)).step == scope.pod_tls.step) {

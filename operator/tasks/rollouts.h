@@ -13,8 +13,6 @@ inline constexpr char kRestartMark[] = "kubectl.kubernetes.io/restartedAt";
 
 // Returns the stamp of a pod, a template or their owner.
 std::string StampOf(const kube::Json& object);
-// Pods of release 0.1.0 cannot start without the ConfigMap that has their settings.
-bool LacksSettings(const Scope& scope, const kube::Json& owner);
 
 // A new operator restarts no pod: a StatefulSet or Deployment keeps the template of an earlier
 // release until the spec changes its pods. Returns the owner's stamp while that holds.

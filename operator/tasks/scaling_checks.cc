@@ -33,7 +33,7 @@ Outcome CheckDisk(const metapb::GroupUsage& usage, uint64_t incoming) {
 
 using BytesByGroup = std::map<uint64_t, uint64_t>;
 
-// Older servers report only the size of a group, so its slots count as equally large.
+// Until the slots are measured, those of a group count as equally large.
 Outcome EstimateByCounts(const Scope& scope, const std::vector<uint64_t>& gids,
                          BytesByGroup* incoming) {
   const shard::SlotGroups slots = shard::LayoutOf(scope.catalog->slots());
@@ -49,8 +49,6 @@ Outcome EstimateByCounts(const Scope& scope, const std::vector<uint64_t>& gids,
 
 Outcome EstimateGrowth(const Scope& scope, const std::vector<uint64_t>& gids,
                        BytesByGroup* incoming) {
-  if (scope.catalog->apply_level() < kMetaLevelOfWeights)
-    return EstimateByCounts(scope, gids, incoming);
   const absl::StatusOr<metapb::Plan> plan = scope.database.PlanGroups(gids);
   if (!plan.ok()) return Retry(ScalingReason(scope), plan.status());
   if (!plan->measured()) return EstimateByCounts(scope, gids, incoming);
@@ -89,11 +87,7 @@ std::string ProgressOfSlots(const Scope& scope) {
 }
 
 Outcome CheckMeta(const Scope& scope) {
-  if (scope.catalog->apply_level() < kMetaLevelOfMoves) {
-    return Fail("UpgradeNeeded",
-                "some meta servers run a release that cannot move slots: set a newer spec.image, "
-                "or set spec.shards.count back");
-  }
+  if (!scope.floor.done()) return scope.floor;
   return scope.moves
              ? Done()
              : Wait(ScalingReason(scope), "waiting for meta's leader to answer", OnServers());

@@ -8,16 +8,12 @@
 
 namespace kdb::tasks {
 
-// Meta has moves from this apply level on.
-inline constexpr uint32_t kMetaLevelOfMoves = 2;
-inline constexpr uint32_t kMetaLevelOfWeights = 6;
-
 // ScalingIn while a group that is not chosen is left, else ScalingOut.
 std::string ScalingReason(const Scope& scope);
 // Returns a text that changes while slots move.
 std::string ProgressOfSlots(const Scope& scope);
 
-// Meta can move slots, and its leader has confirmed the catalog.
+// The cluster has reached the floor, and meta's leader has confirmed the catalog.
 Outcome CheckMeta(const Scope& scope);
 
 // If one group has all slots and more are chosen, clients must have used no command that would fail

@@ -44,14 +44,11 @@ class Memory {
 
   // Several files use the fields below.
   std::chrono::nanoseconds first_pass{0};
-  // The generation whose objects the previous operator had applied; 0: none.
-  int64_t inherited_generation = 0;
 
   // Checking certificates takes milliseconds, so the result stays until its inputs change.
   Certificates certificates;
   CertificateSource certificate_source;
-  bool nopass_ignored = false;        // the ACL file's line for `default` would remove a password
-  bool import_lacks_prepare = false;  // the import's pod runs release 0.8.0
+  bool nopass_ignored = false;  // the ACL file's line for `default` would remove a password
 
   // The last pass has chosen this group for the trial of new storage.
   std::optional<uint64_t> trial_group;
@@ -97,7 +94,7 @@ struct Scope {
   std::string cluster_id = {};                   // as recorded; empty: there is no cluster yet
   std::optional<catalog::Catalog> catalog = {};  // nothing: meta does not answer, or is not founded
   absl::Status catalog_error = {};               // OK also if meta was not asked
-  // Nothing: meta's leader does not answer or cannot move slots, and `catalog` may be an old one.
+  // Nothing: meta's leader does not answer, and `catalog` may be an old one.
   std::optional<metapb::ListMovesReply> moves = {};
   bool demoted = false;
   Roster roster = {};
@@ -105,9 +102,12 @@ struct Scope {
   std::optional<uint64_t> trial_group = {};  // its StatefulSet gets the storage that is on trial
 
   // ChooseImage sets these.
-  shard::FeatureVersions versions = {};  // of the data; zero: unknown, or before release 0.8.0
+  shard::FeatureVersions versions = {};  // of the data; zero: unknown, or below the floor
   std::string working_image = {};        // has served the data; empty: none is known
   std::string refused_image = {};        // spec.image, if the working image takes its place
+  // Fails with the upgrade step while the cluster runs below the floor. Scaling, quotas,
+  // balancing, users, imports and demotions return it instead of making their change.
+  Outcome floor = {};
 
   // KeepGrownSizes sets it: by field of the spec, the larger size that the volumes keep.
   std::map<std::string, std::string> kept_sizes = {};

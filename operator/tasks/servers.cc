@@ -6,7 +6,6 @@
 
 #include "operator/resources/names.h"
 #include "operator/tasks/role/role.h"
-#include "operator/tasks/scaling_checks.h"
 #include "operator/tasks/tasks.h"
 #include "pkg/base/status.h"
 #include "pkg/shard/cluster_role.h"
@@ -107,7 +106,7 @@ void IgnoreStrangers(Scope& scope) {
   }
 }
 
-// Query works with every release and without a leader. The leader's answer to ListMoves is newer.
+// Query works without a leader. The leader's answer to ListMoves is newer.
 void AskMeta(Scope& scope) {
   if (!scope.IsFounded()) return;
   absl::StatusOr<catalog::Catalog> catalog = scope.database.Catalog();
@@ -119,7 +118,6 @@ void AskMeta(Scope& scope) {
     return;
   }
   scope.catalog = *std::move(catalog);
-  if (scope.catalog->apply_level() < kMetaLevelOfMoves) return;
   // Without an answer only scaling has to wait, and it says so.
   absl::StatusOr<metapb::ListMovesReply> moves = scope.database.ListMoves();
   if (!moves.ok()) return;

@@ -18,7 +18,8 @@ Outcome KeepCertificates(Scope& scope);
 Outcome ChooseTls(Scope& scope);
 // Asks all servers and meta for their state, and decides which groups the cluster should have.
 Outcome AskServers(Scope& scope);
-// Decides which image all pods and Jobs get in this pass: spec.image, unless it is too old.
+// Checks the floor, and decides which image all pods and Jobs get in this pass: spec.image, unless
+// its release does not fit the data.
 Outcome ChooseImage(Scope& scope);
 // Decides which size each group's new volumes get: that of its present ones, if that is larger.
 Outcome KeepGrownSizes(Scope& scope);
@@ -108,8 +109,8 @@ Outcome RotateAuthority(Scope& scope);
 // Makes the catalog's declared users those of the KDBUsers and the ACL file, and writes the status
 // of each KDBUser.
 Outcome KeepUsers(Scope& scope);
-// Fails while spec.image is too old for the data. Other failed tasks are reported first.
-Outcome ReportOldImage(Scope& scope);
+// Fails while the pods keep another image than spec.image. Other failed tasks are reported first.
+Outcome ReportRefusedImage(Scope& scope);
 // Applies or deletes the CronJobs and the archive of spec.backup.
 Outcome KeepBackups(Scope& scope);
 // Runs the Job of one KDBBackup at a time, and writes the status of each.
@@ -128,7 +129,7 @@ Outcome SpreadSlots(Scope& scope);
 Outcome RemoveGroups(Scope& scope);
 // Moves one shard leader into the preferred zone, or away from a node that has too many.
 Outcome BalanceLeaders(Scope& scope);
-// Labels and annotates the objects that outlive the cluster, and deletes unused ConfigMaps.
+// Labels and annotates the objects that outlive the cluster.
 Outcome TidyObjects(Scope& scope);
 
 // Where a task's outcome shows.
@@ -209,7 +210,7 @@ inline constexpr Task kTasks[] = {
     {"switch", AwaitTls, {"finalizer"}},
     {"rotation", RotateAuthority, {"finalizer", "certificates"}, Concern::kTuning},
     OnPrimary({"users", KeepUsers, {"catalog"}}),
-    {"downgrade", ReportOldImage, {"finalizer"}},
+    {"refusal", ReportRefusedImage, {"finalizer"}},
     {"backups", KeepBackups, {"finalizer", "image"}, Concern::kBackups},
     {"requests", RunRequestedBackups, {"finalizer", "image"}, Concern::kTuning},
     {.name = "results", .run = ReadBackups, .concern = Concern::kBackups, .looks = true},

@@ -15,8 +15,6 @@ class RescueFixture : public BackupFixture {
   static constexpr char kJob[] = "my-rescue";
   static constexpr char kTwoGroups[] = R"({"shards": {"count": 2, "balanceLeaders": false}})";
 
-  RescueFixture() { servers_.meta_level = 4; }
-
   void Begin(const std::string& spec = kTwoGroups) {
     Start(spec);
     for (auto& [address, server] : servers_.servers) {

@@ -175,18 +175,13 @@ TEST_F(RescueTest, ANewGroupThatFitsOnNoNodeIsReportedAndGetsACorrectedTemplate)
   EXPECT_NE(JobUid(), "");
 }
 
-TEST_F(RescueTest, AnOlderReleaseCanBeUpgradedAroundTheLostGroup) {
+TEST_F(RescueTest, ItAlsoStartsBelowTheFloor) {
+  servers_.StartBelowFloor();
   Begin();
-  servers_.meta_level = 3;
   LoseTwoVolumes(2);
   Accept();
-  Rounds(2);
-  EXPECT_EQ(Condition("Stalled"), "True UpgradeNeeded");
-  const auto pods = PodUids();
-  PatchSpec(R"({"image": "eraftkdb/eraftkdb:0.1.1"})");
-  Rounds(12);
-  for (const char* pod : {"my-shard-1-0", "my-meta-0"}) EXPECT_NE(PodUids().at(pod), pods.at(pod));
-  EXPECT_THAT(Sets(), Not(Contains("my-shard-3")));
+  Rounds(4);
+  EXPECT_NE(JobUid(), "");
 }
 
 TEST_F(RescueTest, TheJobIsHeldToTheLogOfASurvivorThatNoLongerShowsItsTime) {

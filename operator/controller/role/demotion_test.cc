@@ -135,11 +135,11 @@ TEST_F(DemotionTest, ItRestartsAndRepairsButNeitherScalesNorSetsQuotas) {
   EXPECT_THAT(servers_.calls, ElementsAre("replace 1 2 " + AddressOf("my-shard-1-1")));
   EXPECT_FALSE(Has(kube::kStatefulSet, "my-shard-2"));
   EXPECT_EQ(Condition("DatabasesLimited"), "Unknown Demoted");
-  PatchSpec(R"({"image": "eraftkdb/eraftkdb:0.2.0"})");
+  PatchSpec(R"({"image": "eraftkdb/eraftkdb:next"})");
   Converge();
   EXPECT_EQ(Condition("Ready"), "True Demoted");
   for (const std::string& pod : api_.NamesOf(kube::kPod)) {
-    EXPECT_EQ(Get(kube::kPod, pod)["spec"]["containers"][0]["image"], "eraftkdb/eraftkdb:0.2.0");
+    EXPECT_EQ(Get(kube::kPod, pod)["spec"]["containers"][0]["image"], "eraftkdb/eraftkdb:next");
   }
 }
 

@@ -134,7 +134,7 @@ TEST_F(PromotionTest, NeitherAnOldCatalogNorALostStatusStopsTheProxies) {
 }
 
 TEST_F(PromotionTest, GeneratedLoginsAreReportedUntilTheyAreReplaced) {
-  StartStandby(R"({"image": "eraftkdb/eraftkdb:0.3.0", "tls": {"cluster": false}})");
+  StartStandby(R"({"image": "eraftkdb/eraftkdb:latest", "tls": {"cluster": false}})");
   EXPECT_THAT(Message("Standby"), HasSubstr("the password in the Secret my-auth was generated"));
   EXPECT_THAT(Message("Standby"), HasSubstr("the clients' CA in the Secret my-authority"));
   EXPECT_EQ(CountEvents("LoginsDiffer"), 1);

@@ -116,11 +116,11 @@ TEST_F(StandbyTest, ItReplacesAMember) {
 TEST_F(StandbyTest, AnUpgradeRestartsTheServersAndTheReplayer) {
   StartStandby();
   const std::string scratch = kube::UidOf(Get(kube::kVolumeClaim, kScratch));
-  PatchSpec(R"({"image": "eraftkdb/eraftkdb:0.2.0"})");
+  PatchSpec(R"({"image": "eraftkdb/eraftkdb:next"})");
   Follow(50);
   EXPECT_EQ(Condition("Ready"), "True Standby") << Message("Ready");
   for (const std::string& pod : api_.NamesOf(kube::kPod)) {
-    EXPECT_EQ(Get(kube::kPod, pod)["spec"]["containers"][0]["image"], "eraftkdb/eraftkdb:0.2.0");
+    EXPECT_EQ(Get(kube::kPod, pod)["spec"]["containers"][0]["image"], "eraftkdb/eraftkdb:next");
   }
   EXPECT_EQ(kube::UidOf(Get(kube::kVolumeClaim, kScratch)), scratch);
 }

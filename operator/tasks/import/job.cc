@@ -16,10 +16,8 @@
 #include "operator/tasks/jobs.h"
 #include "operator/tasks/objects.h"
 #include "operator/tasks/rollouts.h"
-#include "operator/tasks/scaling_checks.h"
 #include "operator/tasks/tasks.h"
 #include "pkg/acl/user.h"
-#include "pkg/shard/feature_versions.h"
 
 namespace kdb::tasks {
 namespace {
@@ -118,22 +116,6 @@ Outcome CheckImportSecrets(Scope& scope, const api::Import& spec) {
   return worst;
 }
 
-// The Job gets the servers' image. The feature version alone would wait for the finalization.
-bool ImageImportsByScan(const Scope& scope) {
-  return scope.catalog->apply_level() >= shard::kRelease09.meta ||
-         std::ranges::any_of(scope.Group(0), [](const Server* server) {
-           return server->status &&
-                  shard::Supports(0, server->status->known_apply_level(), shard::kRelease09);
-         });
-}
-
-// Returns the part of spec.import that needs release 0.9.0, or nothing.
-std::string NewerPartOfImport(const api::Import& spec) {
-  if (spec.step == api::Import::Step::kAbandon) return "step Abandon";
-  if (!spec.databases.empty()) return "databases";
-  return spec.skip ? "skip" : "";
-}
-
 resources::Desired WantedImportJob(const Scope& scope, const api::Import& spec,
                                    const resources::ImportTarget& target) {
   return Abandons(spec, scope.import_status) ? resources::AbandonJob(scope.cluster, spec, target)
@@ -148,17 +130,7 @@ Outcome StartImport(Scope& scope, const api::Import& spec) {
       kube::At<int>(*proxies, "/status/readyReplicas", 0) == 0 || PendingRestart(scope)) {
     return Deferred("WaitingForPods", "the import starts when the cluster runs its current spec");
   }
-  // That level came with the same release as the live import.
-  if (scope.catalog->apply_level() < kMetaLevelOfWeights) {
-    return Fail("UpgradeNeeded",
-                "spec.import needs release 0.8.0 or later: set a newer spec.image");
-  }
-  if (const std::string part = NewerPartOfImport(spec);
-      !part.empty() && !ImageImportsByScan(scope)) {
-    return Fail(
-        "UpgradeNeeded",
-        fmt::format("spec.import.{} needs release 0.9.0 or later: set a newer spec.image", part));
-  }
+  if (!scope.floor.done()) return scope.floor;
   resources::ImportTarget target = TargetOfImport(scope, spec);
   if (Outcome login = FindImportLogin(scope, spec, &target); !login.done()) return login;
   return CreateOnce(scope, WantedImportJob(scope, spec, target));
@@ -190,7 +162,7 @@ Outcome KeepImport(Scope& scope) {
   if (job == nullptr) {
     Outcome outcome = may_start ? StartImport(scope, spec) : Done();
     if (!outcome.done()) scope.import_status["message"] = outcome.message;
-    if (outcome.reason == "UpgradeNeeded") scope.import_status["reason"] = outcome.reason;
+    if (outcome.reason == kUpgradeNeeded) scope.import_status["reason"] = outcome.reason;
     return outcome;
   }
   const bool abandons = Abandons(spec, scope.import_status);

@@ -91,7 +91,6 @@ kube::Json AskImporter(Scope& scope, const api::Import& spec, const kube::Json& 
     const bool follows = spec.step == api::Import::Step::kFollow;
     const std::string metrics = scope.database.Metrics(AdminAddress(pod)).value_or("");
     memory.progress = ProgressIn(metrics, pod);
-    scope.memory.import_lacks_prepare = ImportFigure(metrics, "phase{phase=\"prepared\"}") < 0;
     memory.next_look = scope.now + (follows ? kBetweenImportLooks : kBetweenLooksInSwitch);
   }
   return memory.progress;

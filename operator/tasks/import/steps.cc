@@ -56,14 +56,6 @@ const char* AdviceToRepeat(ImportStep step) {
                                       : "set spec.import.step to Prepare, and later to Switch";
 }
 
-std::string AdviceWithoutPrepare(const api::Cluster& cluster) {
-  return fmt::format(
-      "this Job runs release 0.8.0, which lacks the step Prepare. Stop all workers, and then set "
-      "spec.import.step to Switch. Or set a newer spec.image, and then run `kubectl -n {} delete "
-      "job {}`",
-      cluster.ns, resources::ImportName(cluster));
-}
-
 // Returns the word that the pod should have.
 std::string WantedWord(const Scope& scope, const kube::Json& pod) {
   const ImportStep step = scope.cluster.live_import->step;
@@ -76,9 +68,7 @@ std::string WantedWord(const Scope& scope, const kube::Json& pod) {
   if (step == ImportStep::kSwitch && !has_failed) return "switch";
   // An earlier step does not stop a cutover, so the word must keep showing that cutover.
   if (!word.empty() && phase != "CaughtUp") return word;
-  const bool prepares =
-      step == ImportStep::kPrepare && !has_failed && !scope.memory.import_lacks_prepare;
-  return prepares ? "prepare" : "";
+  return step == ImportStep::kPrepare && !has_failed ? "prepare" : "";
 }
 
 }  // namespace
@@ -112,10 +102,6 @@ void DescribeStep(const Scope& scope, const kube::Json& before, const kube::Obje
         "the cutover failed, and the source keeps serving. Remove the cause, which the Job's log "
         "names. Then {}",
         AdviceToRepeat(step));
-  } else if (scope.memory.import_lacks_prepare &&
-             (step == ImportStep::kPrepare || (waits && step == ImportStep::kFollow))) {
-    (*status)["message"] = AdviceWithoutPrepare(scope.cluster);
-    if (step == ImportStep::kPrepare) (*status)["reason"] = "UpgradeNeeded";
   } else if ((waits && step == ImportStep::kPrepare) ||
              ((waits || phase == "Prepared") && step == ImportStep::kSwitch)) {
     // A cutover can also fail between two looks.

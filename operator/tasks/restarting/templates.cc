@@ -93,8 +93,7 @@ bool IsWorthKeeping(const Scope& scope, uint64_t gid, const Json& set, const Jso
   const int tls_steps =
       static_cast<int>(resources::TlsOf(resting).step) - static_cast<int>(scope.pod_tls.step);
   return scope.IsCore(gid) && kube::At<int>(set, "/spec/replicas", 1) > 0 &&
-         !IsUntried(scope, gid, set, resting) && !LacksSettings(scope, set) &&
-         std::abs(tls_steps) <= 1;
+         !IsUntried(scope, gid, set, resting) && std::abs(tls_steps) <= 1;
 }
 
 // A group keeps the architecture that it joins with, so a new cluster must change it at once.
@@ -143,8 +142,7 @@ class GroupWriter {
         !RestartsAreOver(scope_, gid_, resting, wanted, canary)) {
       accepted = TryApply(scope_, Of(kube::kStatefulSet));
       GiveSpread(usual, &resting);
-      // An empty stamp would make a new operator keep the template for good.
-      Rest(resting, StampOf(present_).empty() ? "1-" : StampOf(present_));
+      Rest(resting, StampOf(present_));
     } else if (changes ? !AnyIsReadyWith(scope_, gid_, wanted)
                        : IsUntried(scope_, gid_, present_, wanted)) {
       Annotations()[kUntriedAnnotation] = "true";

@@ -52,14 +52,11 @@ Outcome AwaitFinalPoint() {
 }
 
 Outcome RequestDemotion(Scope& scope, const std::string& successor) {
+  if (!scope.floor.done()) return scope.floor;
   catalog::RoleStep step;
   step.mutable_demote()->set_successor(successor);
   const absl::Status status = scope.database.ChangeRole(step);
   if (status.ok()) return AwaitFinalPoint();
-  if (absl::IsUnimplemented(status)) {
-    return Fail("UpgradeNeeded",
-                "spec.demote needs release 0.10.0 or later: set a newer spec.image");
-  }
   if (!absl::IsFailedPrecondition(status) && !absl::IsInvalidArgument(status)) {
     return Retry("Demoting", status);
   }

@@ -3,7 +3,6 @@
 #include <chrono>
 #include <string>
 
-#include "operator/tasks/scaling_checks.h"
 #include "operator/tasks/tasks.h"
 
 namespace kdb::tasks {
@@ -29,15 +28,10 @@ bool ShouldBalance(const api::Sharing& sharing, bool is_on) {
 
 Outcome KeepBalance(Scope& scope) {
   const api::Sharing& sharing = scope.cluster.sharing;
-  if (scope.catalog->apply_level() < kMetaLevelOfWeights) {
-    if (sharing.balance != api::Balance::kAuto) return Done();
-    return Fail("UpgradeNeeded",
-                "spec.shards.balance needs release 0.8.0 or later in all servers: set a newer "
-                "spec.image, or wait for the rolling restart to end");
-  }
   if (!scope.moves) return Done();  // meta has no leader, so nothing balances
   const bool is_on = scope.catalog->balance().on();
   const bool wanted = ShouldBalance(sharing, is_on);
+  if (wanted && !is_on && !scope.floor.done()) return scope.floor;
   const std::string pause = wanted ? PauseText(scope) : "";
   if (wanted == is_on && pause.empty()) return Done();
   metapb::SetBalanceRequest request;

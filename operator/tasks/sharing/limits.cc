@@ -34,13 +34,6 @@ absl::StatusOr<limitspb::SetReply> SendLimit(Scope& scope, uint32_t database, ui
 }
 
 Outcome LimitError(uint32_t database, const absl::Status& error) {
-  if (absl::IsUnimplemented(error)) {
-    return Fail("UpgradeNeeded",
-                "spec.databases needs release 0.8.0 in all servers, and feature version 14 for "
-                "EvictAny and EvictVolatile: set a newer spec.image, wait for the rolling restart "
-                "to end, or finalize the upgrade (" +
-                    std::string(error.message()) + ")");
-  }
   const std::string text = fmt::format("database {}: {}", database, std::string(error.message()));
   return absl::IsInvalidArgument(error) ? Fail("LimitInvalid", text)
                                         : Retry("SettingLimits", absl::UnavailableError(text));
@@ -70,6 +63,7 @@ Outcome ChangeLimit(Scope& scope, const limitspb::Database& present,
   }
   if (present.max_bytes() == *bytes && shard::EvictionRank(present) == shard::EvictionRank(limit))
     return Done();
+  if (!scope.floor.done()) return scope.floor;
   // Another try would make a cache of a queue as soon as that is empty for a moment.
   if (!limit.held_back.empty()) return Fail("ConfirmationNeeded", limit.held_back);
   const auto reply =
@@ -96,11 +90,9 @@ Outcome KeepLimit(Scope& scope, uint32_t database, const api::DatabaseLimit& lim
 
 Outcome ReleaseLimit(Scope& scope, uint32_t database) {
   const auto present = scope.database.GetLimit(*scope.catalog, database);
-  // An older owner has no limit to remove.
-  if (!present.ok() && !absl::IsUnimplemented(present.status())) {
-    return LimitError(database, present.status());
-  }
-  if (present.ok() && present->max_bytes() != 0) {
+  if (!present.ok()) return LimitError(database, present.status());
+  if (present->max_bytes() != 0) {
+    if (!scope.floor.done()) return scope.floor;
     const auto reply = SendLimit(scope, database, 0, {}, /*confirmed=*/false);
     if (!reply.ok()) return LimitError(database, reply.status());
   }

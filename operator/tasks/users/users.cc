@@ -13,7 +13,6 @@
 #include "operator/tasks/tasks.h"
 #include "operator/tasks/users/declared_users.h"
 #include "pkg/acl/user.h"
-#include "pkg/base/status.h"
 
 namespace kdb::tasks {
 namespace {
@@ -104,26 +103,22 @@ std::vector<catalog::UserChange> ChangesOf(const UsersByName& present, const Use
   return changes;
 }
 
-absl::Status DeclareUsers(Scope& scope, std::vector<Declaration>* declarations) {
-  KDB_ASSIGN_OR_RETURN(const metapb::UsersReply reply, scope.database.ListUsers());
+Outcome OutcomeOfMeta(const absl::Status& status) {
+  if (status.ok()) return Done();
+  if (absl::IsInvalidArgument(status)) return Fail("UsersInvalid", std::string(status.message()));
+  return Retry("MetaUnavailable", status);
+}
+
+Outcome DeclareUsers(Scope& scope, std::vector<Declaration>* declarations) {
+  const absl::StatusOr<metapb::UsersReply> reply = scope.database.ListUsers();
+  if (!reply.ok()) return OutcomeOfMeta(reply.status());
   UsersByName present;
-  for (const catalog::User& user : reply.users()) present[user.name()] = user;
+  for (const catalog::User& user : reply->users()) present[user.name()] = user;
   scope.memory.nopass_ignored = IgnoreOpenDefault(scope.cluster.auth, present, declarations);
   const bool knows_objects = scope.store.HasListed(kube::kUser, scope.cluster.ns);
   const auto changes = ChangesOf(present, WantedUsers(present, knows_objects, declarations));
-  return changes.empty() ? absl::OkStatus() : scope.database.ChangeUsers(changes);
-}
-
-Outcome OutcomeOfMeta(const absl::Status& status) {
-  if (status.ok()) return Done();
-  if (absl::IsUnimplemented(status) || absl::IsFailedPrecondition(status)) {
-    return Wait("UpgradeNeeded",
-                "users need an image of 0.3.0 or later in all meta servers: " +
-                    std::string(status.message()),
-                OnServers());
-  }
-  if (absl::IsInvalidArgument(status)) return Fail("UsersInvalid", std::string(status.message()));
-  return Retry("MetaUnavailable", status);
+  if (changes.empty()) return Done();
+  return scope.floor.done() ? OutcomeOfMeta(scope.database.ChangeUsers(changes)) : scope.floor;
 }
 
 Outcome WriteUserStatus(Scope& scope, const Declaration& declaration, const Outcome& outcome) {
@@ -139,7 +134,7 @@ Outcome WriteUserStatus(Scope& scope, const Declaration& declaration, const Outc
 // A mistake in a KDBUser shows only there: the cluster itself is as specified.
 Outcome ApplyUsers(Scope& scope, const std::vector<kube::Object>& objects) {
   std::vector<Declaration> declarations = ReadDeclarations(scope, objects);
-  const Outcome meta = OutcomeOfMeta(DeclareUsers(scope, &declarations));
+  const Outcome meta = DeclareUsers(scope, &declarations);
   Outcome worst = meta;
   for (const Declaration& declaration : declarations) {
     const Outcome& outcome = declaration.outcome.done() ? meta : declaration.outcome;
