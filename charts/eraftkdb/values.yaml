@@ -113,7 +113,7 @@ networkPolicy:
   # The peers that may read metrics. Empty: everybody.
   metricsFrom: []
 
-# A new cluster has mutual TLS between its servers and optional TLS for clients. Clusters created before 0.3.0 have neither.
+# A new cluster has mutual TLS between its servers and optional TLS for clients. A cluster keeps the defaults that it was created with.
 # cluster, clients and clientCASecretName keep their last value when an upgrade or a rollback omits them.
 # To turn them off, set false, Disabled and "".
 tls:

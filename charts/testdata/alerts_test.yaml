@@ -519,10 +519,10 @@ tests:
       - {series: 'kdb_meta_move_slots_left{app_kubernetes_io_instance="busy-slot", pod="meta"}', values: 1x30}
       - {series: 'kdb_move_progress_bytes_total{app_kubernetes_io_instance="busy-slot", pod="kv"}', values: 0+900x30}
       - {series: 'kdb_meta_move_slots_left{app_kubernetes_io_instance="failing", pod="meta"}', values: 512x20 0x10}
-      - {series: 'kdb_move_bytes_total{app_kubernetes_io_instance="failing", pod="kv"}', values: 0+900x30}
+      - {series: 'kdb_move_progress_bytes_total{app_kubernetes_io_instance="failing", pod="kv"}', values: 0+900x30}
       - {series: 'kdb_move_attempts_given_up_total{app_kubernetes_io_instance="failing", pod="kv"}', values: 0+1x30}
       - {series: 'kdb_meta_move_slots_left{app_kubernetes_io_instance="large-slot", pod="meta"}', values: 1x30}
-      - {series: 'kdb_move_bytes_total{app_kubernetes_io_instance="large-slot", pod="kv"}', values: 0+900x30}
+      - {series: 'kdb_move_progress_bytes_total{app_kubernetes_io_instance="large-slot", pod="kv"}', values: 0+900x30}
       - {series: 'kdb_meta_move_slots_left{app_kubernetes_io_instance="advancing", pod="meta"}', values: 512-10x30}
       - {series: 'kdb_move_slots_total{app_kubernetes_io_instance="advancing", pod="kv"}', values: 0+10x30}
       - {series: 'kdb_move_attempts_given_up_total{app_kubernetes_io_instance="advancing", pod="kv"}', values: 0+1x30}
@@ -588,8 +588,8 @@ tests:
   - name: certificates
     interval: 1m
     input_series:
-      - {series: 'kdb_tls_expiry_timestamp_seconds{namespace="shop", app_kubernetes_io_instance="fresh", pod="a"}', values: 9000000x90}
-      - {series: 'kdb_tls_expiry_timestamp_seconds{namespace="shop", app_kubernetes_io_instance="old", pod="b"}', values: 2500000x90}
+      - {series: 'kdb_tls_renewal_due_timestamp_seconds{namespace="shop", app_kubernetes_io_instance="fresh", pod="a"}', values: 9000000x90}
+      - {series: 'kdb_tls_renewal_due_timestamp_seconds{namespace="shop", app_kubernetes_io_instance="old", pod="b"}', values: 1x90}
       - {series: 'kdb_tls_expiry_timestamp_seconds{namespace="shop", app_kubernetes_io_instance="short", pod="c"}', values: 86400x90}
       - {series: 'kdb_tls_renewal_due_timestamp_seconds{namespace="shop", app_kubernetes_io_instance="short", pod="c"}', values: 64800x90}
       - {series: 'kdb_cluster_certificate_renewal_due_timestamp_seconds{cluster_namespace="shop", cluster_name="admin"}', values: 1x90}

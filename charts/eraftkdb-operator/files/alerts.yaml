@@ -486,15 +486,12 @@ groups:
           runbook_url: docs/alerts.md#kdbclockahead
 
       # Slots change owner in portions, so one large slot may take long. Data that is sent counts as progress, unless attempts fail.
-      # Servers before 0.9.0 have no metric of progress, so all of their bytes count.
       - alert: KdbMoveStuck
         expr: |
           max by (namespace, app_kubernetes_io_instance) (kdb_meta_move_slots_left) > 0
           unless sum by (namespace, app_kubernetes_io_instance) (increase(kdb_move_slots_total[5m])) > 0
           unless (
-            sum by (namespace, app_kubernetes_io_instance) (
-              increase(kdb_move_progress_bytes_total[5m]) or increase(kdb_move_bytes_total[5m])
-            ) > 0
+            sum by (namespace, app_kubernetes_io_instance) (increase(kdb_move_progress_bytes_total[5m])) > 0
             unless sum by (namespace, app_kubernetes_io_instance) (increase(kdb_move_attempts_given_up_total[5m])) > 0
           )
         for: 10m
@@ -553,12 +550,10 @@ groups:
           runbook_url: docs/alerts.md#kdbclientsrefused
 
       # Open connections outlive their certificates, so nothing else shows an expiry in time. The operator also sees its own certificate.
-      # Servers of 0.3.0 report only the expiry.
       - alert: KdbCertificateExpires
         expr: |
           min by (namespace, app_kubernetes_io_instance) (
             kdb_tls_renewal_due_timestamp_seconds
-            or (kdb_tls_expiry_timestamp_seconds - 30 * 86400)
             or label_replace(label_replace(kdb_cluster_certificate_renewal_due_timestamp_seconds,
               "namespace", "$1", "cluster_namespace", "(.*)"), "app_kubernetes_io_instance", "$1", "cluster_name", "(.*)")
           ) < time()

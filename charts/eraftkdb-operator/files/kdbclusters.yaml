@@ -155,7 +155,7 @@ spec:
                   x-kubernetes-validations:
                     - rule: >-
                         self.matches('^([A-Za-z0-9.-]+(:[0-9]+)?/)?[a-z0-9]+([._/-]+[a-z0-9]+)*(:[A-Za-z0-9_][A-Za-z0-9_.-]*)?(@sha256:[0-9a-f]+)?$')
-                      message: "not the name of an image: write it like eraftkdb/eraftkdb:0.1.0 or registry.example.com/eraftkdb:0.1.0"
+                      message: "not the name of an image: write it like eraftkdb/eraftkdb:VERSION or registry.example.com/eraftkdb:VERSION"
                 imagePullPolicy:
                   description: Pull policy for the image, as in any container.
                   type: string
@@ -584,7 +584,7 @@ spec:
                             only these settings of kdb-meta can be set: balance-after, balance-rest, finalize-after, fsync-stall,
                             hash-check, log-format, log-level, max-connections, preface-timeout, segment-size, tick
                     proxy:
-                      description: Settings of kdb-proxy. Proxies of release 0.8.0 ignore `disable-commands` and `ordered-deletes`.
+                      description: Settings of kdb-proxy.
                       type: object
                       default: {}
                       maxProperties: 64
@@ -632,7 +632,7 @@ spec:
                   default: {}
                   properties:
                     enabled:
-                      description: Creates the NetworkPolicy. If unset, the policy is on, except in clusters created before operator 0.2.0.
+                      description: Creates the NetworkPolicy. If unset, a cluster keeps its first default, which is on for a new cluster.
                       type: boolean
                     allowFrom:
                       description: Extra peers that may reach meta and the shard groups, written as in the `from` of a NetworkPolicy.
@@ -654,20 +654,20 @@ spec:
                 tls:
                   description: >-
                     Encryption and certificates. The operator issues and renews all certificates, unless you name your own
-                    Secrets. TLS needs an image of 0.3.0 or later.
+                    Secrets.
                   type: object
                   default: {}
                   properties:
                     cluster:
                       description: >-
                         Mutual TLS between the servers. A change takes three rolling restarts. Removing the field keeps its last
-                        value. If the field was never set, TLS is on, except in clusters created before 0.3.0.
+                        value. If the field was never set, a cluster keeps its first default, which is on for a new cluster.
                       type: boolean
                     clients:
                       description: >-
                         TLS for clients, on the usual ports. Optional also accepts plaintext clients. Removing the field keeps its
-                        last value. If the field was never set, the mode is Optional, or Disabled in clusters created before
-                        0.3.0.
+                        last value. If the field was never set, a cluster keeps its first default, which is Optional for a
+                        new cluster.
                       type: string
                       enum: [Disabled, Optional, Required]
                     hosts:
@@ -1320,13 +1320,13 @@ spec:
                   description: Version of ERaftKDB that the servers run.
                   type: string
                 featureVersion:
-                  description: Feature version of the cluster's data, as last seen. Absent below 13.
+                  description: Feature version of the cluster's data, as last seen. Absent below 15.
                   type: integer
                 workingImage:
-                  description: The last image that has served the data. Pods and Jobs keep this image while spec.image is too old.
+                  description: The last image that has served the data. Pods and Jobs keep this image while spec.image is too old or too new.
                   type: string
                 upgrade:
-                  description: Whether the last upgrade can be undone. Absent while all servers run release 0.8.0 or earlier.
+                  description: Whether the last upgrade can be undone. If the cluster is too old, the message names the upgrade step.
                   type: object
                   properties:
                     finalized:

@@ -1,4 +1,4 @@
-# write it like eraftkdb/eraftkdb:0.1.0
+# write it like eraftkdb/eraftkdb:VERSION
 apiVersion: kdb.eraft.io/v1alpha1
 kind: KDBCluster
 metadata: {name: refused}
