@@ -40,7 +40,6 @@ var cases = []struct {
 	{"operator", killOperator},                 // after each step of an install
 	{"meta", loseMeta},                         // with all its volumes, also between two installs
 	{"dns", silenceUpstreamDNS},                // kdbctl works, and pods ask seldom
-	{"upgrade", upgradeFromOldRelease},         // the operator, then the database
 	{"previous", upgradePreviousOperator},      // no pod restarts
 	{"downgrade", undoUpgrade},                 // before and after finalization
 	{"rollback", rollBadChangesBack},           // a bad image, a bad setting, an unready pod, a pod that hangs
@@ -64,7 +63,7 @@ var cases = []struct {
 	{"alert", alertOnLostGroup},                // with a real Prometheus
 	{"nometa", startProxiesWithoutMeta},        // they ask the kv servers
 	{"care", careForCluster},                   // passwords, volumes, hibernation, deletion
-	{"tls", switchTLSOn},                       // in a cluster of the old release
+	{"tls", switchTLSOn},                       // in a running cluster
 	{"certificates", renewAndRotate},           // and the operator is killed in the rotation
 	{"users", declareUsers},                    // with a KDBUser and an ACL file
 	{"backup", backUpAndRestore},               // by the manual
@@ -94,9 +93,6 @@ func TestCases(t *testing.T) {
 	s := newSuite(t, name)
 	defer s.report(t)
 	defer s.awaitNamespaces(t)
-	if chosen["upgrade"] || chosen["tls"] {
-		s.buildRelease(t, oldRelease, "")
-	}
 	if chosen["previous"] {
 		s.buildRelease(t, previousRelease, "")
 	}

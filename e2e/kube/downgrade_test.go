@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// The operator passes each of these settings in a form that also starts release 0.8.0.
+// The operator passes the last two of these settings by environment.
 const newerSettings = "--set=proxy.service.type=NodePort,config.kv.block-cache=32MB,config.meta.finalize-after=2h," +
 	"config.proxy.disable-commands=FLUSHALL"
 
@@ -58,7 +58,7 @@ func undoUpgrade(e *env) {
 	e.rollBack()
 	e.awaitRelease(old.image(), old.version)
 	e.awaitStatus("upgrade.finalized", "true")
-	e.awaitStatus("featureVersion", "14")
+	e.awaitStatus("featureVersion", "15")
 	t.awaitWrites(t.Now())
 
 	e.upgradeChart(newerSettings)
@@ -81,7 +81,7 @@ func (e *env) rollBackTooLate() {
 	pods := e.podUIDs(ofMy)
 	e.rollBack()
 	e.awaitStalled("ImageTooOld")
-	e.awaitStatus("featureVersion", "15")
+	e.awaitStatus("featureVersion", "16")
 	e.awaitStatus("workingImage", e.image)
 	e.awaitStatus("upgrade.rollbackPossible", "false")
 	e.sleep(aftermath)

@@ -32,19 +32,12 @@ spec:
       securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
 `
 
-// switchTLSOn upgrades a cluster of the old release, which has no NetworkPolicy, and switches TLS on in the same step.
+// switchTLSOn uses a cluster without a NetworkPolicy, so that only TLS keeps a stranger out.
 func switchTLSOn(e *env) {
-	restored := false
-	defer func() {
-		if !restored {
-			e.useOperator(e.root)
-		}
-	}()
-	e.installRelease(oldRelease)
+	const unfenced = "--set=proxy.service.type=NodePort,networkPolicy.enabled=false"
+	e.installChart(unfenced, "--set=tls.cluster=false,tls.clients=Disabled")
 	e.feed(fmt.Sprintf(strangerPod, e.image), "kubectl", "--namespace="+e.namespace, "apply", "-f", "-")
 	e.awaitWhole(allPods)
-	e.useOperator(e.root)
-	restored = true
 	e.awaitSecure("ClusterTLSOff")
 	e.awaitReply(e.password(), "OK", "set", "k", "classified")
 	e.until(recovery, "without TLS, the stranger reads from the kv servers", func() string {
@@ -55,14 +48,14 @@ func switchTLSOn(e *env) {
 	})
 
 	t := e.startTraffic()
-	e.upgradeChart("--set=proxy.service.type=NodePort,tls.cluster=true,tls.clients=Optional")
+	e.upgradeChart(unfenced, "--set=tls.cluster=true,tls.clients=Optional")
 	for _, step := range []string{"dial", "require"} {
 		e.awaitTLSStatus("cluster", step)
 	}
 	e.awaitWhole(allPods)
 	e.awaitSecure("PlainClientsAllowed")
 	// An upgrade that forgets the values keeps TLS on.
-	e.upgradeChart("--set=proxy.service.type=NodePort")
+	e.upgradeChart(unfenced)
 	e.awaitMessage("my", "Secure", "PlainClientsAllowed", "spec.tls.cluster was removed", "spec.tls.clients was removed")
 	t.finish()
 	t.noErrors()

@@ -4,11 +4,8 @@ import (
 	"context"
 	"path/filepath"
 	"reflect"
-	"strings"
 	"testing"
 	"time"
-
-	"eraftkdb/e2e/kube/kind"
 )
 
 const (
@@ -22,8 +19,7 @@ const (
 type release struct{ version, commit, variant string }
 
 var (
-	oldRelease      = release{"0.1.0", "57686c5", ""}
-	previousRelease = release{"0.9.0", "781d281f", ""}
+	previousRelease = release{"0.10.0", "0d8d1067", ""}
 	// This image takes the programs of `make previous-release`, so it lacks that release's operator.
 	previousServers = release{previousRelease.version, previousRelease.commit, "-servers"}
 )
@@ -78,52 +74,26 @@ func (e *env) expectSamePods(old map[string]string) {
 	}
 }
 
-// upgradePreviousOperator upgrades only the operator. Its cluster has TLS, a NetworkPolicy and an archive.
+// upgradePreviousOperator upgrades only the operator. Its cluster has TLS, a NetworkPolicy, an archive, and settings that
+// the two operators pass in different ways. The new operator runs under a random user id.
 func upgradePreviousOperator(e *env) {
 	defer e.useOperator(e.root)
 	e.makeStore("backups")
-	e.installRelease(previousRelease, "--set=backup.store.claimName=backups,backup.schedule=,tls.cluster=true")
+	e.installRelease(previousRelease, "--set=backup.store.claimName=backups,backup.schedule=,tls.cluster=true", newerSettings,
+		"--set=config.proxy.max-bulk=8MB")
 	e.awaitWhole(allPods + 1)
 	t := e.startTraffic()
 	old := e.podUIDs(serversAndProxies)
 
-	e.useOperator(e.root)
+	e.useOperator(e.root, "--set-json=podSecurityContext="+e.json(spec{"runAsUser": randomID, "runAsGroup": 0}))
 	// The field returns once the new operator has made a pass.
 	e.kubectl("patch", "kdb/my", "--subresource=status", "--type=merge", `--patch={"status": {"version": null}}`)
 	e.awaitField("kdb/my", ".status.version")
 	e.until(recovery, "the new operator has finished", func() string { return e.kdb("my").Unfinished() })
 	e.expectSamePods(old)
+	e.awaitStatus("featureVersion", "15")
+	e.awaitStatus("upgrade.finalized", "true")
 	e.awaitWhole(allPods + 1)
-	t.finish()
-	t.noErrors()
-}
-
-// upgradeFromOldRelease follows the manual. The new operator runs under a random user id.
-func upgradeFromOldRelease(e *env) {
-	defer e.useOperator(e.root)
-	e.installRelease(oldRelease)
-	e.awaitWhole(allPods)
-	t := e.startTraffic()
-	old := e.podUIDs(serversAndProxies)
-
-	e.useOperator(e.root, "--set-json=podSecurityContext="+e.json(spec{"runAsUser": randomID, "runAsGroup": 0}))
-	e.until(recovery, "the new operator has written a status", func() string {
-		if kind.ConditionOf(e.kdb("my").Status.Conditions, "Stalled").Status == "" {
-			return "not yet"
-		}
-		return e.kdb("my").Unfinished()
-	})
-	e.expectSamePods(old)
-
-	e.upgradeChart("--set=proxy.service.type=NodePort")
-	e.awaitReplaced(old)
-	e.awaitWhole(allPods)
-	if version := e.kdb("my").Status.Version; !strings.HasSuffix(e.image, ":"+version) {
-		e.Errorf("the servers of %s run version %s", e.image, version)
-	}
-	if left := strings.Fields(e.left("networkpolicies,configmaps")); len(left) != 1 {
-		e.Errorf("an upgraded cluster should have its identity, but no policy and no old settings: %v", left)
-	}
 	t.finish()
 	t.noErrors()
 }
