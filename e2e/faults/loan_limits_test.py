@@ -16,12 +16,11 @@ from e2e.harness.cluster import PATIENCE_S, PATIENT_KV, Failure, wait_for
 from e2e.harness.pod import POD, POD_MIB, PatientProxy, PeakMemory
 from e2e.harness.redis_client import Client, ErrorReply, command
 from e2e.harness.three_groups import SLOTS, await_no_loans, interleave, key_in, key_in_each, new_cluster
-from e2e.harness.two_groups import OK, CheckingClient, await_rounds, expect, slot_of
+from e2e.harness.two_groups import OK, await_rounds, expect, slot_of
 
 A, B, C = key_in_each("key")
 SERVERS = {1: "kv-0", 2: "kv-2-0", 3: "kv-3-0"}
 BYSTANDER = key_in(2, "bystander")  # this group is never full or stopped
-LEVEL_WITHOUT_LOANS = 9
 ELEMENTS = 1_000_000
 CROWD = 120_000  # more keys than a round fetches for a prefix that it has guessed
 DISK_BYTES = 4 << 30
@@ -35,26 +34,6 @@ def expect_error(test, what, reply, words):
     if not isinstance(reply, ErrorReply) or not reply.startswith(b"-ERR") or words not in reply:
         raise Failure(f"{what}: {str(reply)[:300]}")
     test.say(f"{what}: {reply.decode()}")
-
-
-def levels(cluster, settings):
-    """The groups are upgraded one by one. Until the last, they behave as the earlier release does."""
-    settings.write_text("{}\n")
-    with CheckingClient(cluster) as client:
-        for gid in (3, 1, 2):
-            expect(f"before the upgrade of group {gid}", client.transaction(f"SET {A} 1", f"SET {B} 1", f"SET {C} 1")[:10], b"-CROSSSLOT")
-            hidden = client.run("EVAL", "redis.call('set', KEYS[1], 1) redis.call('set', ARGV[1], 1)", 1, C, B)
-            expect(f"an undeclared key got {hidden}", hidden.startswith(b"-CROSSSLOT") or b"non local key" in hidden, True)
-            client.check(f"EXISTS {A} {B} {C}", b":0")
-            client.check(f"MSET {A} 1 {B} 2 {C} 3", OK)
-            client.check(f"MGET {A} {B} {C}", [b"1", b"2", b"3"])
-            client.check(f"DEL {A} {B} {C}", b":3")
-            client.check(f"RPUSH {B} x", b":1")
-            client.check(f"LMPOP 3 {A} {B} {C} LEFT", [B.encode(), [b"x"]])
-            cluster.wait_restarted(cluster.signal([SERVERS[gid]], signal.SIGTERM))
-            cluster.wait_ready()
-            wait_for("the new level", lambda gid=gid: cluster.metric(SERVERS[gid], "kdb_apply_level") > LEVEL_WITHOUT_LOANS, 20)
-    await_rounds(cluster, [A, B, C])
 
 
 def internal_commands(_, __, client):
@@ -179,14 +158,12 @@ def play(test, cluster, proxy, scene):
 
 
 def loan_limits(test):
-    settings = test.work / "kv.yaml"
-    settings.write_text(f"max-apply-level: {LEVEL_WITHOUT_LOANS}\n")
-    cluster = new_cluster(test, env=POD, kv_flags=[*PATIENT_KV, f"--config={settings}"])
+    cluster = new_cluster(test, env=POD, kv_flags=PATIENT_KV)
     if namespaces.inside():
         mount_disks(cluster)
     with cluster:
         interleave(cluster)
-        levels(cluster, settings)
+        await_rounds(cluster, [A, B, C])
         with PatientProxy(test, cluster) as proxy:
             scenes = (internal_commands, all_slots, vanishing_clients, full_lender, new_keys, long_list)
             play_all(test, [lambda scene=scene: play(test, cluster, proxy, scene) for scene in scenes])

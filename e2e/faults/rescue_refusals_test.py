@@ -1,17 +1,12 @@
-"""kdbctl rescue refuses bad input, names the cause, and changes nothing: the group comes back afterwards with all its keys.
-
-With --old DIR, it also meets the programs there, which are of a release before 0.7.0.
-"""
+"""kdbctl rescue refuses bad input, names the cause, and changes nothing: the group comes back afterwards with all its keys."""
 
 import os
-import pathlib
 import shutil
 import subprocess
 from unittest import mock
 
 from e2e.harness import preload, run
 from e2e.harness.backups import Tool
-from e2e.harness.cluster import wait_for
 from e2e.harness.deployment import Deployment, addresses, await_probe, kill, start
 from e2e.harness.ledger import Ledger
 from e2e.harness.rescues import ACCEPT, await_no_leader, rescue_args
@@ -70,30 +65,6 @@ def ways_to_run(test, cluster, gid):
     expect("the help", ACCEPT in cluster.ctl("rescue", "--help"), True)
 
 
-def older_programs(test, old):
-    """Upgrades one kind after another. The proxy is last, because meta takes a while to hear of it."""
-    cluster = Deployment(test, "older", tls=True)
-    cluster.use(old)
-    with cluster:
-        cluster.add_group(1, "0-63")
-        gid = cluster.add_group(3, "64-1023")
-        *lost, survivor = cluster.leader_first(gid)
-        kill([*lost, *cluster.proxies])
-        cluster.use(test.build / "bin")
-        args = rescue_args(cluster, [gid], cluster.empty_group(1))
-        for words, servers in (("meta servers run a release before", cluster.meta), ("upgrade it first", cluster.groups[1]),
-                               ("upgrade it first", [survivor])):
-            cluster.refused(words, *args, ACCEPT)
-            kill(servers)
-            start(servers)
-        cluster.ctl(*args)
-        cluster.proxies[0].program = old / "kdb-proxy"
-        start(cluster.proxies)
-        wait_for("meta to hear of the proxy", lambda: cluster.ask("rounds")["proxies"], 30, step=0.2)
-        cluster.refused("a proxy runs a release before", *args, ACCEPT)
-        expect("abandoned groups", cluster.ask("status")["abandoned"], [])
-
-
 def refusals(test):
     store = other_store(test)
     with Deployment(test) as cluster:
@@ -115,8 +86,6 @@ def refusals(test):
             ledger.await_writes()
         ledger.check({}, 0)
         ledger.check_undisturbed([HEALTHY])
-    if test.args.old:
-        older_programs(test, pathlib.Path(test.args.old).resolve())
 
 
-run(refusals, lambda parser: parser.add_argument("--old", help="directory of an earlier release's programs"))
+run(refusals)

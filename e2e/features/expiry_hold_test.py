@@ -1,4 +1,4 @@
-"""The hold on expiry at two groups: during an upgrade to its level, and then across a fail-over, a move, restarts and a restore."""
+"""The hold on expiry at two groups, across a fail-over, a move, restarts and a restore."""
 
 import signal
 import time
@@ -8,7 +8,6 @@ from e2e.harness.backups import EmptyServers, Tool
 from e2e.harness.cluster import Cluster, wait_for
 from e2e.harness.two_groups import OK, CheckingClient, await_groups, await_rounds, expect, slot_of
 
-LEVEL_WITHOUT_HOLDS = 10
 KEYS = [f"key:{n}" for n in range(100)]
 
 
@@ -19,20 +18,6 @@ def servers_of(cluster, gid):
 def restart(cluster, names):
     cluster.wait_restarted(cluster.signal(names, signal.SIGTERM))
     cluster.wait_ready()
-
-
-def upgrade(cluster, settings, client):
-    """Group 2, the home, is a level ahead of its lender for a while."""
-    settings.write_text("{}\n")
-    for gid in (2, 1):
-        expect("a hold before the upgrade", b"upgrade of all shard groups" in client.run("CONFIG", "SET", "expiry-hold", 60), True)
-        client.check("CONFIG GET expiry-hold", [b"expiry-hold", b"0"])
-        client.check("SET near v", OK)
-        client.check("RENAME near far", OK)
-        names = servers_of(cluster, gid)
-        restart(cluster, names)
-        wait_for("the new level", lambda names=names: all(cluster.metric(n, "kdb_apply_level") > LEVEL_WITHOUT_HOLDS for n in names), 30)
-    client.check("DEL far", b":1")
 
 
 def refusals(cluster, client):
@@ -64,7 +49,7 @@ def expect_held(client):
 
 def expect_shown(cluster):
     with CheckingClient(cluster, 1) as other:
-        # INFO waits only half a second for the groups. It shows 0 until this proxy has learned their new level.
+        # INFO waits only half a second for the groups.
         stats = wait_for("the hold in INFO", lambda: (info := other.info("stats")).get("expiry_hold_seconds", "0") != "0" and info, 20)
         expect("INFO", (400 < int(stats["expiry_hold_seconds"]) <= 600, stats["expiry_hold_uneven"]), (True, "0"))
     status = cluster.ctl("status").stdout
@@ -95,15 +80,11 @@ def ends_by_itself(client):
 
 
 def expiry_hold(test):
-    settings = test.work / "kv.yaml"
-    settings.write_text(f"max-apply-level: {LEVEL_WITHOUT_HOLDS}\n")
-    with Cluster(test.build, test.work / "cluster", proxies=2, groups=2, kv_flags=[f"--config={settings}"]) as cluster:
+    with Cluster(test.build, test.work / "cluster", proxies=2, groups=2) as cluster:
         cluster.ctl_until_done("shard", "move", "2", str(slot_of("far")))
         await_groups(cluster)
         await_rounds(cluster, ["near", "far"])
         with CheckingClient(cluster) as client:
-            upgrade(cluster, settings, client)
-            wait_for("the proxy's news of the level", lambda: client.run("CONFIG", "SET", "expiry-hold", 0) == OK, 20)
             refusals(cluster, client)
             write_late(client)
             expect_shown(cluster)

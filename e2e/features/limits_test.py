@@ -5,7 +5,7 @@ import json
 
 from e2e.harness import play_all, run
 from e2e.harness.backups import EmptyServers, Tool, run_all
-from e2e.harness.cluster import Cluster, Failure, free_ports, wait_for
+from e2e.harness.cluster import Failure, free_ports, wait_for
 from e2e.harness.limits import KIB, MIB, WAIT_S, Database, listed
 from e2e.harness.standalone import Standalone
 from e2e.harness.two_groups import OK, SLOTS_PER_DATABASE, CheckingClient, config_get, expect, two_groups
@@ -14,7 +14,6 @@ from e2e.harness.two_groups import OK, SLOTS_PER_DATABASE, CheckingClient, confi
 FULL, CACHE, NEAR, FAR, TYPED, BLOBS, QUEUE, SIGNALS = range(1, 9)
 VALUE = 4 * KIB
 FITTING = MIB // VALUE  # at most this many such values fit the usual limit
-LEVEL_WITHOUT_LIMITS = 12
 SIZES = {"5G": 5 * 10**9, "5Gi": 5 << 30, "5GiB": 5 << 30, "500mb": 500 * MIB, "1.5 GB": 3 << 29}
 
 
@@ -269,20 +268,12 @@ def maxmemory(test):
     expect("a dump above the limit", (node.exit_code() != 0, "Raise maxmemory" in node.output()), (True, True))
 
 
-def older_servers(test):
-    cluster = Cluster(test.build, test.work / "older", kv_flags=[f"--max-apply-level={LEVEL_WITHOUT_LIMITS}"])
-    cluster.demo_flags += ["--replicas", "1"]
-    with cluster:
-        refused(cluster, "upgrade all kv servers", f"{CACHE} --max-size 5G")
-
-
 def main(test):
     scenes = (bad_input, refusing, other_ways_in, evicting, settings_shown, signals, large_values, huge_list, moved, restored, flushed)
     with two_groups(test, [FAR * SLOTS_PER_DATABASE], kv_flags=["--flush-log=4MiB"], patient=True) as cluster:
         play_all(test, [functools.partial(scene, test, cluster) for scene in scenes])
     standalone(test)
     maxmemory(test)
-    older_servers(test)
 
 
 if __name__ == "__main__":

@@ -42,7 +42,7 @@ def transaction(client, *commands):
 
 
 def await_rounds(client):
-    """KEYS in a transaction needs apply level 13 in all groups."""
+    """Returns when all groups serve KEYS in a transaction."""
     def lists_keys():
         replies = transaction(client, ["EXISTS", *KEYS], ["KEYS", "absent:*"])
         return isinstance(replies, list) and replies[1] == []

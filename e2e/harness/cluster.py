@@ -200,9 +200,7 @@ class Cluster:
         self.log = self.dir.parent / f"{self.dir.name}.demo.log"
         offset = self.log.stat().st_size if self.log.exists() else 0
         argv = [self.build / "bin" / "kdbctl", "demo", "--dir", self.dir, "--port", str(self.port), "--proxies",
-                str(self.proxies), "--binaries", self.binaries]
-        if self.groups > 1:  # the kdbctl of an earlier release lacks the option
-            argv += ["--groups", str(self.groups)]
+                str(self.proxies), "--binaries", self.binaries, "--groups", str(self.groups)]
         argv += [f"--kv-flag={flag}" for flag in self.kv_flags] + [f"--proxy-flag={flag}" for flag in self.proxy_flags]
         argv += self.demo_flags
         with open(self.log, "ab") as log:
