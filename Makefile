@@ -277,7 +277,7 @@ soak: build-deps  ## 30 minutes that age a cluster; costs must stay flat: build/
 	@python3 -B -m e2e.soak.soak --build build/release $(SOAK)
 
 upgrade-test:  ## a rolling upgrade under load from the programs in OLD=dir to NEW=dir (build/release/bin): build/upgrade/report.md
-	@test -n "$(OLD)" || { echo "OLD must name the directory with the earlier release's programs" >&2; exit 2; }
+	@test -n "$(OLD)" || { echo "OLD must name the directory with the previous release's programs: make previous-release builds them" >&2; exit 2; }
 	@$(MAKE) --no-print-directory $(if $(NEW),build-deps,deps build)
 	$(call build_preset,release,kdb-draw)
 	@cd e2e/chaos && CGO_ENABLED=0 go build -mod=readonly -o $(CURDIR)/build/kdb-chaos .

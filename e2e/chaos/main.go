@@ -51,7 +51,7 @@ func parse(args []string) (options, error) {
 	flags.StringVar(&o.build, "build", "build/release", "CMake's build directory")
 	flags.StringVar(&o.binaries, "binaries", "", "directory of the servers' programs (default: power_off in --build, whose disks forget what was not synced, and can stall)")
 	flags.StringVar(&o.dir, "dir", "build/chaos", "where the report goes, and data and logs while it runs; it is emptied first")
-	flags.StringVar(&o.old, "upgrade-from", "", "directory of an earlier release's programs: start with these, and upgrade to --binaries (default: bin in --build) instead of injecting faults")
+	flags.StringVar(&o.old, "upgrade-from", "", "directory of the previous release's programs: start with these, and upgrade to --binaries (default: bin in --build) instead of injecting faults")
 	flags.BoolVar(&o.onlyCommands, "only-commands", false, "only check that every write command has a form, and that every form succeeds")
 	minutes := flags.Float64("minutes", 3, "of the faults")
 	flags.DurationVar(&o.grayEvery, "gray-every", nemesis.GrayEvery, "add one gray fault of 30 s for each such period; 0 adds none")

@@ -150,7 +150,7 @@ func (r *run) prepare() error {
 	}
 	release := cluster.Release{Binaries: r.binaries, Leases: r.seed%2 != 0}
 	if r.old != "" {
-		release = cluster.Release{Binaries: r.old, OpMemory: nemesis.MixedOpMemory}
+		release = cluster.Release{Binaries: r.old}
 	}
 	r.cluster, err = cluster.New(cluster.Options{Release: release, Seed: r.seed, Ctl: r.ctl,
 		Dir: filepath.Join(r.dir, "cluster"), SmallDisks: r.unconfined == "", SlowDisks: r.slowDisks, Named: r.grayEvery > 0,
@@ -180,9 +180,9 @@ func (r *run) harm(ctx context.Context) {
 	r.load.Start()
 	r.drawing.Start()
 	finishMoves := r.startMoves(ctx)
+	r.load.StartTransfers()
+	r.load.SpreadPairs()
 	if r.old == "" {
-		r.load.StartTransfers()
-		r.load.SpreadPairs()
 		locking := locks.Start(locks.Options{Proxies: r.cluster.ProxyAddresses(), Seed: r.seed, Now: r.load.Now, Quiet: r.load.Quiet})
 		r.rounds(ctx)
 		r.judgeLocks(locking)

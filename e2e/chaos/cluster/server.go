@@ -74,13 +74,6 @@ func (s *Server) Install(release Release) {
 	s.release = release
 }
 
-// Release returns what was installed last.
-func (s *Server) Release() Release {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.release
-}
-
 // Start runs the server, which must not be running. A kv gets new local settings, and its log shows them.
 func (s *Server) Start() error {
 	s.mu.Lock()
@@ -95,7 +88,7 @@ func (s *Server) Start() error {
 	defer log.Close()
 	argv := append([]string{filepath.Join(s.release.Binaries, "kdb-"+string(s.Kind))}, s.flags...)
 	if s.Kind == KV {
-		settings := drawSettings(s.random, s.release.OpMemory)
+		settings := drawSettings(s.random)
 		if s.release.Leases {
 			settings = append(settings, "--lease-reads=true")
 		}

@@ -30,11 +30,9 @@ var localSettings = []struct {
 	{"--reader-threads", []string{"1", "2", "4"}},
 }
 
-// drawSettings returns the flags for one start of a kdb-kv. An empty opMemory is drawn, too.
-func drawSettings(random *rand.Rand, opMemory string) []string {
-	if opMemory == "" {
-		opMemory = fmt.Sprintf("%dKiB", leastOpMemoryKiB+random.Intn(mostOpMemoryKiB-leastOpMemoryKiB+1))
-	}
+// drawSettings returns the flags for one start of a kdb-kv.
+func drawSettings(random *rand.Rand) []string {
+	opMemory := fmt.Sprintf("%dKiB", leastOpMemoryKiB+random.Intn(mostOpMemoryKiB-leastOpMemoryKiB+1))
 	flags := []string{"--op-memory", opMemory}
 	for _, setting := range localSettings {
 		flags = append(flags, setting.flag, setting.values[random.Intn(len(setting.values))])
@@ -45,11 +43,10 @@ func drawSettings(random *rand.Rand, opMemory string) []string {
 // Release is what a server runs.
 type Release struct {
 	Binaries string // directory of the servers' programs
-	OpMemory string // of every kdb-kv; empty: each start draws its own
 	Leases   bool   // every kdb-kv has lease-reads
 }
 
-var levelRange = regexp.MustCompile(`out of range: 0 to (\d+)`)
+var levelRange = regexp.MustCompile(`out of range: \d+ to (\d+)`)
 
 // NewestLevel returns the newest apply level that the release knows. Its kdb-kv names that when it refuses a higher one.
 func (r Release) NewestLevel() (int, error) {

@@ -8,7 +8,7 @@ import (
 func TestEachStartDrawsOtherSettings(t *testing.T) {
 	random, values := rand.New(rand.NewSource(1)), map[string]map[string]bool{}
 	for i := 0; i < 50; i++ {
-		for flags := drawSettings(random, ""); len(flags) > 0; flags = flags[2:] {
+		for flags := drawSettings(random); len(flags) > 0; flags = flags[2:] {
 			if values[flags[0]] == nil {
 				values[flags[0]] = map[string]bool{}
 			}
@@ -19,8 +19,5 @@ func TestEachStartDrawsOtherSettings(t *testing.T) {
 		if len(seen) < 3 {
 			t.Errorf("%s: %v", flag, seen)
 		}
-	}
-	if flags := drawSettings(random, "8MiB"); flags[0] != "--op-memory" || flags[1] != "8MiB" {
-		t.Errorf("%v", flags)
 	}
 }

@@ -44,7 +44,7 @@ func newDeck(table Table, texts []string) ([]form, error) {
 	var deck []form
 	covered := map[string]bool{}
 	for _, text := range texts {
-		// The table of an older release lacks the newer commands.
+		// The table of the previous release lacks the newer commands.
 		if f := parseForm(text, table); f.command != "" {
 			deck = append(deck, f)
 			covered[f.command] = true

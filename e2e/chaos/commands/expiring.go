@@ -45,11 +45,6 @@ func (l *Load) SetExpiries(ctx context.Context, length time.Duration) error {
 	return nil
 }
 
-// WriteOneKey writes a key of the group.
-func (l *Load) WriteOneKey(ctx context.Context, group int) error {
-	return l.insist(ctx, "SET", l.keyIn(group, "every-second"), time.Now().Unix())
-}
-
 // WriteLargeValue writes 128 KiB to a key of the group.
 func (l *Load) WriteLargeValue(ctx context.Context, group int) error {
 	return l.insist(ctx, "SET", l.keyIn(group, "large-value"), strings.Repeat("v", 128<<10))

@@ -35,7 +35,7 @@ type Options struct {
 	Quiet   func() bool // the clients send nothing while it returns true
 }
 
-// Load is the clients. Only WriteOneKey may run beside its other methods.
+// Load is the clients. Its methods must not run concurrently.
 type Load struct {
 	table   Table
 	forms   []string

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/rand"
-	"strings"
 	"time"
 
 	"eraftkdb/e2e/chaos/cluster"
@@ -101,13 +100,12 @@ func (m *Mover) step(ctx context.Context, kind string, before owners) (owners, e
 }
 
 // pin keeps a rebalance away from the slots that must stay, some of which are busy databases. It returns whether they are safe.
-// A release without pins counts slots, and gives away only the highest.
 func (m *Mover) pin(ctx context.Context) bool {
 	const share = cluster.FirstMoving / cluster.Groups
 	for group := 1; group <= cluster.Groups && !m.pinned; group++ {
 		slots := fmt.Sprintf("%d-%d", (group-1)*share, group*share-1)
 		if _, err := m.admin(ctx, callLimit, "shard", "move", fmt.Sprint(group), slots, "--pin"); err != nil {
-			return strings.Contains(err.Error(), "need release 0.8.0")
+			return false
 		}
 	}
 	m.pinned = true

@@ -21,7 +21,6 @@ const (
 // Writer has the writes that the nemesis needs; see commands.Load.
 type Writer interface {
 	SetExpiries(ctx context.Context, length time.Duration) error
-	WriteOneKey(ctx context.Context, group int) error
 	WriteLargeValue(ctx context.Context, group int) error
 }
 

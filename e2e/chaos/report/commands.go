@@ -25,7 +25,7 @@ func OpMemoryTarget(s commands.Summary) Target {
 // UpgradeTarget is missed if a member is not at the newest apply level.
 func UpgradeTarget(u nemesis.Upgraded) Target {
 	return Target{What: "every member reaches the newest apply level", Met: u.Reached,
-		Found: fmt.Sprintf("from %d to %d, with %d single writes in quiet stretches", u.From, u.To, u.SingleWrites)}
+		Found: fmt.Sprintf("from %d to %d", u.From, u.To)}
 }
 
 // EqualTarget is missed unless the last hash check covered all replicas.

@@ -37,7 +37,6 @@ func TestSpreadPairsLieInTwoGroupsAndHaveNamesOfTheirOwn(t *testing.T) {
 	}
 }
 
-// Older releases answer -CROSSSLOT to transfers.
 func TestThereAreNoBanksUnlessTransfersStart(t *testing.T) {
 	for _, s := range New(Options{Groups: cluster.Moving, GroupOf: cluster.GroupOfSlot}).allSubjects() {
 		if s.family == history.Bank {

@@ -28,9 +28,6 @@ const (
 	afterStall  = 3 * time.Second
 )
 
-// TransferLevel is the first apply level with transactions across groups.
-const TransferLevel = 10
-
 // DefaultThink is the longest pause of a client between two operations.
 const DefaultThink = 30 * time.Millisecond
 
@@ -119,7 +116,7 @@ func (l *Load) Start() {
 }
 
 // StartTransfers adds clients that move amounts between accounts in different groups. Call it once, between Start and Stop.
-// All groups must have TransferLevel. These clients have no other work, so they do not change the gaps of the groups.
+// These clients have no other work, so they do not change the gaps of the groups.
 func (l *Load) StartTransfers() {
 	l.banks = l.subjects.banks()
 	for i := 0; i < tellersPerProxy*len(l.Proxies); i++ {
@@ -127,8 +124,7 @@ func (l *Load) StartTransfers() {
 	}
 }
 
-// SpreadPairs lets the clients of StartTransfers also use pairs of keys in different groups. Call it after StartTransfers, and only if
-// every proxy keeps MSET, DEL and MGET atomic across groups.
+// SpreadPairs lets the clients of StartTransfers also use pairs of keys in different groups. Call it after StartTransfers.
 func (l *Load) SpreadPairs() { l.banks.add(history.Pair, allGroups) }
 
 // Transfers reports whether StartTransfers was called.
