@@ -6,12 +6,18 @@ With --add NAME it keeps such a pair of this build instead.
 
 import contextlib
 import json
+import os
 import shutil
+import struct
+import tarfile
+import time
+from unittest import mock
 
-from e2e.harness import play_all, run
+from e2e.harness import play_all, preload, run
 from e2e.harness.backups import Archive, Tool, fill, run_all
 from e2e.harness.cluster import Failure, NotYet, wait_for
 from e2e.harness.deployment import Deployment, addresses, kill
+from e2e.harness.rescues import seconds_of
 from e2e.harness.standbys import Standby, is_readonly
 from e2e.harness.two_groups import OK, expect
 from e2e.releases.cluster_test import HERE, TRANSACTION, contents, read_counter, started
@@ -68,11 +74,23 @@ def tell_address(standby, name, gid):
         raise NotYet(str(error)) from error
 
 
+def later_clocks(test, final_point):
+    """Returns the variables that set the programs' clocks past the archive's time. A replayer whose clock is set back must wait."""
+    behind_s = seconds_of(final_point) + 60 - time.time()
+    if behind_s <= 0:
+        return {}
+    (shift := test.work / "clock").write_bytes(struct.pack("q", int(behind_s * 1000)))
+    return {**preload.variables(test.build, "wrong_clock"), "WRONG_CLOCK_FILE": str(shift)}
+
+
 @contextlib.contextmanager
 def started_pair(test, archive, scene):
     """Yields the primary, the standby and the description. The replayer does not run yet."""
-    with started(test, archive, f"{archive.name}-{scene}", PRIMARY_GROUPS) as primary, contextlib.ExitStack() as stack:
-        expected = json.loads((primary.dir / "expected.json").read_text())
+    with tarfile.open(archive) as kept:
+        expected = json.load(kept.extractfile("expected.json"))
+    with contextlib.ExitStack() as stack:
+        stack.enter_context(mock.patch.dict(os.environ, later_clocks(test, expected["demotion"]["final_point"])))
+        primary = stack.enter_context(started(test, archive, f"{archive.name}-{scene}", PRIMARY_GROUPS))
         standby = stack.push(Standby(test, f"{primary.dir.name}/standby", (1,), Tool(test, primary.dir / "store"), expected["primary"]))
         for name, gid in STANDBY_SERVERS.items():
             standby.start(name)
