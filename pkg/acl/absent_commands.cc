@@ -27,10 +27,6 @@ constexpr std::string_view kAbsentNames =
     "client|capa client|import-source cluster|cancelslotmigrations cluster|flushslot "
     "cluster|getslotmigrations cluster|migrateslots clusterscan commandlog script|show";
 
-// The previous release accepted these and the JSON commands as absent, so stored users may name
-// them.
-constexpr std::string_view kFormerlyAbsentNames = "increx lastsave xcfgset xnack";
-
 // Stored users may deny these. So a command that is added later needs its category too.
 constexpr std::string_view kAbsentCategories =
     "array bloom cms cuckoo search tdigest timeseries topk";
@@ -47,12 +43,6 @@ bool IsAbsentCommand(std::string_view name) {
   return std::ranges::any_of(SplitRules(kAbsentNames), [&](std::string_view absent) {
     return absent == name || absent == container;
   });
-}
-
-bool WasAbsentCommand(std::string_view name) {
-  const std::vector<std::string_view> added = SplitRules(kFormerlyAbsentNames);
-  return IsAbsentCommand(name) || name.starts_with("json.") ||
-         std::ranges::find(added, name) != added.end();
 }
 
 bool IsAbsentCategory(std::string_view name) {

@@ -8,8 +8,6 @@ namespace kdb::acl {
 // Whether only Redis 7 or 8, Valkey 9 or a module has this command or subcommand. `name` is in
 // lower case. Any other unknown name may be a mistyped "-flushall", and must be refused.
 bool IsAbsentCommand(std::string_view name);
-// The same as the previous release saw it.
-bool WasAbsentCommand(std::string_view name);
 // IsAbsentCommand for a category, without its '@'. These have only absent commands.
 bool IsAbsentCategory(std::string_view name);
 

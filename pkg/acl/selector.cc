@@ -83,7 +83,7 @@ absl::Status Selector::Apply(std::string_view rule, Source source) {
   } else if (rule.starts_with('+') || rule.starts_with('-')) {
     return AddCommands(rule, source);
   } else if (source == Source::kPerson && is("alldbs")) {
-    databases_ = {};  // never stored, so earlier releases can read the users that need no db=
+    databases_ = {};  // never stored: a user that needs no db= has none
   } else if (is("resetdbs")) {
     databases_.SetNone();
   } else if (redis::EqualsIgnoreCase(rule.substr(0, 3), "db=")) {
@@ -279,9 +279,7 @@ std::vector<std::string> Selector::IdleRules() const {
 const redis::Command* Selector::FindNewerCommand(uint32_t level) const {
   for (const CommandRule& rule : commands_) {
     const redis::Command* command = rule.command;
-    if (command != nullptr && command->level > level && !WasAbsentCommand(command->name)) {
-      return command;
-    }
+    if (command != nullptr && command->level > level) return command;
   }
   return nullptr;
 }

@@ -48,6 +48,14 @@ TEST(UserTest, OneSelectorMustAllowAllOfACommand) {
   EXPECT_EQ(Verdict("+mget ~a (+mget ~b)", "mget a b"), "b");
 }
 
+TEST(UserTest, ASelectorFindsTheCommandsThatAnEarlierLevelLacks) {
+  const User user = User::Parse("+@all -lmovem").value();
+  const Selector& selector = user.selectors().front();
+  const redis::Command* newer = redis::FindCommand("lmovem");
+  EXPECT_EQ(selector.FindNewerCommand(newer->level - 1), newer);
+  EXPECT_EQ(selector.FindNewerCommand(newer->level), nullptr);
+}
+
 TEST(UserTest, ACheckEndsWithItsBudget) {
   const User user = User::Parse("+@all ~*:a:* ~*:b:* ~x* &*:a &*x").value();
   const std::string name(100'000, 'x');
