@@ -1,7 +1,6 @@
 #include "pkg/blocking/expiring_pops.h"
 
 #include <algorithm>
-#include <iterator>
 
 #include "pkg/redis/table/internal_commands.h"
 #include "pkg/shard/database.h"
@@ -11,14 +10,6 @@ namespace {
 
 // A longer time to live would overflow the clock.
 constexpr std::chrono::milliseconds kLongestExpiry = std::chrono::years(100);
-
-// It must be one step. Otherwise another client's write in between would get the time to live.
-constexpr char kUndoScript[] =
-    "local creates = redis.call('exists', KEYS[1]) == 0 "
-    "redis.call(ARGV[2], KEYS[1], unpack(ARGV, 3)) "
-    "if creates then redis.call('pexpire', KEYS[1], ARGV[1]) end";
-// Lua's unpack fails at about 8,000 values.
-constexpr size_t kMostUnpacked = 4000;
 
 routing::QueuedCommand QueuedFor(const Request& request, const redis::Command& command,
                                  const std::vector<std::string>& args) {
@@ -90,16 +81,6 @@ PopFacts TakeFacts(std::string& reply) {
   if (left_ms >= 0)
     facts.time_to_live = std::min(std::chrono::milliseconds(left_ms), kLongestExpiry);
   return facts;
-}
-
-std::vector<std::string> UndoWithExpiry(std::vector<std::string> undo,
-                                        std::chrono::milliseconds left) {
-  if (undo.size() > kMostUnpacked) return undo;
-  std::vector<std::string> args = {
-      "eval", kUndoScript, "1", undo[1], std::to_string(std::max<int64_t>(left.count(), 0)),
-      undo[0]};
-  std::move(undo.begin() + 2, undo.end(), std::back_inserter(args));
-  return args;
 }
 
 }  // namespace kdb::blocking

@@ -30,9 +30,5 @@ struct PopFacts {
 };
 // Leaves only the pop's part in the reply to such a try.
 PopFacts TakeFacts(std::string& reply);
-// Returns a command that runs `undo` (Request::Undo), and sets the time to live if that creates the
-// key. A key that still exists, or exists again, keeps its own. It returns `undo` if that is long.
-std::vector<std::string> UndoWithExpiry(std::vector<std::string> undo,
-                                        std::chrono::milliseconds left);
 
 }  // namespace kdb::blocking

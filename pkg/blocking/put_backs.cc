@@ -6,7 +6,6 @@
 
 #include "absl/strings/escaping.h"
 #include "pkg/base/mutant.h"
-#include "pkg/blocking/expiring_pops.h"
 #include "pkg/redis/table/limit_rows.h"
 
 namespace kdb::blocking {
@@ -51,7 +50,7 @@ void PutBacks::Send(std::shared_ptr<const Request> request, std::string_view rep
   if (stopped_) return NoteLoss(*request, undo[1], kProxyStops);
   bytes_ += BytesOfWords(undo);
   pending_.emplace(++last_id_, Pending{std::move(request), std::move(undo)});
-  Submit(last_id_, Form::kUnpop);
+  Submit(last_id_);
 }
 
 void PutBacks::Stop() {
@@ -62,47 +61,36 @@ void PutBacks::Stop() {
   }
 }
 
-std::vector<std::string> PutBacks::CommandOf(const Pending& pending, Form form) const {
+std::vector<std::string> PutBacks::CommandOf(const Pending& pending) const {
   std::optional<std::chrono::milliseconds> left;
   if (const std::optional<Clock::Duration> expiry = pending.request->expiry()) {
     left = std::chrono::ceil<std::chrono::milliseconds>(
         std::max(*expiry - clock_.Monotonic(), Clock::Duration::zero()));
   }
-  if (form == Form::kPlain) return left ? UndoWithExpiry(pending.undo, *left) : pending.undo;
-  std::vector<std::string> args = {std::string(redis::kKdbPutBack.name)};
-  if (form == Form::kUnpop) {
-    args = {std::string(redis::kKdbUnpop.name), std::to_string(pending.request->popped_at_rev())};
-  }
+  std::vector<std::string> args = {std::string(redis::kKdbUnpop.name),
+                                   std::to_string(pending.request->popped_at_rev())};
   args.push_back(std::to_string(left ? left->count() : -1));
   args.insert(args.end(), pending.undo.begin(), pending.undo.end());
   return args;
 }
 
-void PutBacks::Submit(uint64_t id, Form form) {
+void PutBacks::Submit(uint64_t id) {
   const Pending& pending = pending_.at(id);
-  const std::vector<std::string> args = CommandOf(pending, form);
-  const redis::Command& command = form == Form::kUnpop     ? redis::kKdbUnpop
-                                  : form == Form::kPutBack ? redis::kKdbPutBack
-                                                           : *redis::FindCommand(args[0]);
+  const std::vector<std::string> args = CommandOf(pending);
   auto order = std::make_unique<routing::ClientHandle>();
   routing::ClientHandle& client = *order;
-  auto done = [this, order = std::move(order), id, form](const routing::Reply& reply) {
-    OnReply(id, form, reply);
+  auto done = [this, order = std::move(order), id](const routing::Reply& reply) {
+    OnReply(id, reply);
   };
-  shards_.Submit(command, Views(args), {resp::Version::kResp2, pending.request->mode().database},
-                 client, lifetime_.Guard(std::move(done)));
+  shards_.Submit(redis::kKdbUnpop, Views(args),
+                 {resp::Version::kResp2, pending.request->mode().database}, client,
+                 lifetime_.Guard(std::move(done)));
 }
 
 // It is sent again only after a reply that proves that nothing ran, so no element is doubled.
-void PutBacks::OnReply(uint64_t id, Form form, const routing::Reply& reply) {
-  const bool older = reply.kind == routing::ReplyKind::kNeedsUpgrade ||
-                     reply.bytes.starts_with("-ERR unknown command");
-  if (older && form != Form::kPlain) {
-    return Submit(id, form == Form::kUnpop ? Form::kPutBack : Form::kPlain);
-  }
+void PutBacks::OnReply(uint64_t id, const routing::Reply& reply) {
   if (MaySucceedLater(reply.kind) && bytes_ <= kMaxPutBackBytes) {
-    return executor_.PostAfter(kPutBackPause,
-                               lifetime_.Guard([this, id] { Submit(id, Form::kUnpop); }));
+    return executor_.PostAfter(kPutBackPause, lifetime_.Guard([this, id] { Submit(id); }));
   }
   const Pending ended = std::move(pending_.extract(id).mapped());
   bytes_ -= BytesOfWords(ended.undo);

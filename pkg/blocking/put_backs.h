@@ -41,16 +41,14 @@ class PutBacks {
   void Stop();
 
  private:
-  // A group that does not know a form gets the next one.
-  enum class Form : uint8_t { kUnpop, kPutBack, kPlain };
   struct Pending {
     std::shared_ptr<const Request> request;  // a drain of the proxy waits for its release
     std::vector<std::string> undo;           // Request::Undo
   };
 
-  std::vector<std::string> CommandOf(const Pending& pending, Form form) const;
-  void Submit(uint64_t id, Form form);
-  void OnReply(uint64_t id, Form form, const routing::Reply& reply);
+  std::vector<std::string> CommandOf(const Pending& pending) const;
+  void Submit(uint64_t id);
+  void OnReply(uint64_t id, const routing::Reply& reply);
   void NoteLoss(const Request& request, std::string_view key, std::string_view why);
 
   Shards& shards_;

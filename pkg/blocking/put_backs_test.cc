@@ -91,18 +91,6 @@ TEST_F(PutBacksTest, TheTimeRunsOnUntilAReplyIsPutBack) {
   EXPECT_THAT(Sent(), ElementsAre("kdb.unpop 7 2000 lpush q job", "kdb.unpop 7 0 lpush q job"));
 }
 
-TEST_F(PutBacksTest, AnOlderGroupGetsTheFormThatItKnows) {
-  for (const char* reply : {"-ERR it is not available yet\r\n", "-ERR unknown command\r\n"}) {
-    LeaveDuringPop(5000);
-    Answer(reply);
-    EXPECT_THAT(Sent(), ElementsAre("kdb.putback 5000 lpush q job"));
-    Answer(reply);
-    EXPECT_THAT(Sent(), ElementsAre(::testing::MatchesRegex("eval .* 1 q 5000 lpush job")));
-    Answer(reply);
-    EXPECT_THAT(Sent(), IsEmpty());
-  }
-}
-
 TEST_F(PutBacksTest, IsSentAgainWhileNothingRan) {
   using routing::ReplyKind;
   LeaveDuringPop();
