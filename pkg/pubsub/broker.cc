@@ -31,7 +31,7 @@ uint64_t Subscribers(const auto& takers) {
 
 class Broker::Feed {
  public:
-  Feed(Send send, bool confirms) : send(std::move(send)), confirms(confirms) {}
+  explicit Feed(Send send) : send(std::move(send)) {}
 
   void Flush() {
     if (bytes == 0) return;
@@ -49,7 +49,6 @@ class Broker::Feed {
   bool ended = false;
   Requests waiting;  // for other feeds
 
-  const bool confirms;
   bool unconfirmed = false;    // it was given messages since it was last asked to confirm
   std::deque<uint64_t> asked;  // rounds that it has yet to confirm
   uint64_t asked_at_tick = 0;  // the oldest of them at the last tick
@@ -72,7 +71,7 @@ void Broker::StartTerm(bool is_first) {
 }
 
 void Broker::EndTerm(pubsubpb::BrokerFrame last) {
-  auto resumes = [](const auto& feed) { return feed->confirms && !feed->ended; };
+  auto resumes = [](const auto& feed) { return !feed->ended; };
   last.mutable_not_leading()->set_feeds(
       static_cast<uint32_t>(std::count_if(feeds_.begin(), feeds_.end(), resumes)));
   ReleaseAnswers(UINT64_MAX);
@@ -101,8 +100,8 @@ void Broker::Tick() {
   Flush();
 }
 
-Broker::Feed* Broker::Open(Send send, bool confirms) {
-  return feeds_.emplace_back(std::make_unique<Feed>(std::move(send), confirms)).get();
+Broker::Feed* Broker::Open(Send send) {
+  return feeds_.emplace_back(std::make_unique<Feed>(std::move(send))).get();
 }
 
 void Broker::Close(Feed* feed) {
@@ -168,7 +167,7 @@ void Broker::HandleWaiting() {
 }
 
 void Broker::HandleRequests(Feed& feed, const Requests& requests) {
-  if (!takes_requests_ && feed.confirms) return;  // an earlier release would not send them again
+  if (!takes_requests_) return;  // the feed sends them to the next leader
   bool fence = false;
   for (const pubsubpb::Request& request : requests) {
     HandleRequest(feed, request);
@@ -199,7 +198,7 @@ void Broker::HandleRequest(Feed& feed, const pubsubpb::Request& request) {
 void Broker::AskToConfirm(const Feed& asker) {
   ++round_;
   for (const auto& feed : feeds_) {
-    if (feed.get() == &asker || feed->ended || !feed->confirms || feed->lagging) continue;
+    if (feed.get() == &asker || feed->ended || feed->lagging) continue;
     if (!std::exchange(feed->unconfirmed, false)) continue;
     feed->asked.push_back(round_);
     AddEvent(*feed, 0).set_confirm(round_);

@@ -47,8 +47,8 @@ class Broker {
   // Call it every kReassureEvery.
   void Tick();
 
-  // Valid until Close. `confirms`: as in the feed's hello.
-  Feed* Open(Send send, bool confirms = false);
+  // Valid until Close.
+  Feed* Open(Send send);
   void Close(Feed* feed);
   void Handle(Feed& feed, const pubsubpb::FeedFrame& frame);
   // Messages whose receivers nobody asks for.

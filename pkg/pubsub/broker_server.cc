@@ -80,9 +80,9 @@ class BrokerServer::Stream final : public net::Handler {
     pubsubpb::BrokerFrame first;
     first.set_term(server_.term());
     Tell(first);
-    server_.thread_->Post([&server = server_, feed = feed_, confirms = frame.hello().confirms()] {
+    server_.thread_->Post([&server = server_, feed = feed_] {
       feed->entry = server.broker_.Open(
-          [&server, feed](const pubsubpb::BrokerFrame& out) { server.Send(*feed, out); }, confirms);
+          [&server, feed](const pubsubpb::BrokerFrame& out) { server.Send(*feed, out); });
     });
     return absl::OkStatus();
   }

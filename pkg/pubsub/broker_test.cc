@@ -21,12 +21,10 @@ using ::testing::UnorderedElementsAre;
 class LocalProxy {
  public:
   explicit LocalProxy(Broker& broker) : broker_(broker) {
-    feed_ = broker.Open(
-        [this](const pubsubpb::BrokerFrame& frame) {
-          ++frames;
-          for (const pubsubpb::Event& event : frame.events()) Note(event);
-        },
-        /*confirms=*/true);
+    feed_ = broker.Open([this](const pubsubpb::BrokerFrame& frame) {
+      ++frames;
+      for (const pubsubpb::Event& event : frame.events()) Note(event);
+    });
   }
 
   void Subscribe(pubsubpb::Kind kind, const std::string& name, uint32_t subscribers = 1) {

@@ -60,7 +60,7 @@ std::unique_ptr<BrokerLink> FrameBrokerLinks::Connect(uint64_t gid, const std::s
   hello.set_cluster_id(cluster_id_);
   hello.set_gid(gid);
   hello.set_client(client_);
-  hello.set_confirms(true);
+  hello.set_confirms(true);  // a broker of 0.10.0 reads it
   link->Send(frame);
   return link;
 }

@@ -88,7 +88,7 @@ pubsub::Broker::Feed* SimBroker::Open(std::shared_ptr<Connection> connection, ui
   pubsubpb::BrokerFrame first;
   first.set_term(term);
   send(first);
-  feeds_.push_back({std::move(connection), broker_.Open(send, /*confirms=*/true), send});
+  feeds_.push_back({std::move(connection), broker_.Open(send), send});
   return feeds_.back().feed;
 }
 
