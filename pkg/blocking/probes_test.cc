@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include "pkg/blocking/waiters_fixture_test.h"
+#include "pkg/shard/feature_versions.h"
 
 namespace kdb::blocking {
 namespace {
@@ -66,13 +67,20 @@ TEST_F(ProbesTest, ANewcomerLearnsOfAnotherType) {
 }
 
 TEST_F(ProbesTest, ANewcomerLearnsOfAnUnfinishedUpgrade) {
-  const std::string move = "blmovem q r left left 0 count 3 bulk";
-  const std::string refusal = "-ERR 'blmovem' is not available yet\r\n";
+  redis::Command later = *redis::FindCommand("brpop");
+  later.level = shard::kFinalized.groups;
+  const std::string refusal = "-ERR 'brpop' is not available yet\r\n";
   Sleep(1, "blpop q 0");
-  Block(2, move);
-  EXPECT_THAT(Sent(), ElementsAre(move));
+  Block(2, later, "brpop q 0");
+  EXPECT_THAT(Sent(), ElementsAre("brpop q 0"));
   Answer(refusal);
   EXPECT_THAT(replies_, ElementsAre(Pair(2, refusal)));
+}
+
+TEST_F(ProbesTest, ACommandOfTheFloorProbesInItsFirstTry) {
+  Sleep(1, "blpop q 0");
+  Block(2, "blmovem q r left left 0 count 3 bulk");
+  EXPECT_THAT(Sent(), ElementsAre("exists q"));
 }
 
 class StreamProbesTest : public ProbesTest {
@@ -81,10 +89,13 @@ class StreamProbesTest : public ProbesTest {
 };
 
 TEST_F(StreamProbesTest, TheFirstTryWithANewerOptionIsNoProbe) {
+  redis::Command later = *redis::FindCommand("xreadgroup");
+  later.newer_form = {shard::kFinalized.groups, [](auto args) { return args[4] == "maxcount"; }};
   const std::string capped = "xreadgroup group g bob maxcount 1 block 0 streams s >";
   Sleep(1, kGroupRead);
-  Block(2, capped);
+  Block(2, later, capped);
   EXPECT_THAT(Sent(), ElementsAre(capped));
+  Answer("-ERR this form of 'xreadgroup' is not available yet\r\n");
 }
 
 TEST_F(StreamProbesTest, ALargeReplyEndsTheProbes) {

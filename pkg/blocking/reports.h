@@ -1,5 +1,5 @@
 // Carries the reports of rivals.h between proxies, as signals on one channel. Brokers only relay
-// them, so kv servers need no upgrade for them.
+// them.
 //
 //   message  version (1 byte: 1), proxy (8 bytes), sequence, time of sending, head start, report...
 //   report   queue's name (with its length), reason (1 byte), empty tries, claims, (ticket, age)...

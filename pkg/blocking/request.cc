@@ -39,7 +39,7 @@ uint64_t CountOfPop(const redis::Command& command, redis::ArgSpan args) {
 }
 
 bool NeedsFinalization(const redis::Command& command, redis::ArgSpan args) {
-  constexpr uint32_t kLevel = shard::kPreviousRelease.groups;
+  constexpr uint32_t kLevel = shard::kFloor.groups;
   return command.level > kLevel || redis::HasNewerForm(command, args, kLevel);
 }
 

@@ -29,8 +29,8 @@ bool ProbesApart(const Waiter& waiter, size_t key, Clock::Duration now) {
          !TriesAllKeysAtOnce(waiter.request->command()) && HasProbe(*waiter.request);
 }
 
-// Groups that are still being upgraded run no op together. A slot migration can also make a
-// cross-shard transaction of a blocking pop's try, and that fails if the groups' clocks differ.
+// A slot migration can make a cross-shard transaction of a blocking pop's try. That fails if the
+// groups' clocks differ, or if the router runs no such transactions.
 bool RefusesKeysTogether(const redis::Command& command, routing::ReplyKind kind) {
   if (!redis::PopsKeysApart(command)) return false;
   const bool failed =

@@ -30,13 +30,14 @@ class WaitersTest : public ::testing::Test, Shards, pubsub::Uplink {
                   transactions ? Transactions() : nullptr, obs::StreamLogger(log_)}) {}
 
   void Block(uint64_t client, std::string_view line) {
+    Block(client, *redis::FindCommand(redis::Words(line)[0]), line);
+  }
+  void Block(uint64_t client, const redis::Command& command, std::string_view line) {
     const std::vector<std::string_view> args = redis::Words(line);
-    waiters_.Block(
-        client,
-        std::make_shared<Request>(*redis::FindCommand(args[0]), args, resp::Version::kResp2),
-        [this, client](std::string reply, Clock::Duration) {
-          replies_[client] = std::move(reply);
-        });
+    waiters_.Block(client, std::make_shared<Request>(command, args, resp::Version::kResp2),
+                   [this, client](std::string reply, Clock::Duration) {
+                     replies_[client] = std::move(reply);
+                   });
     executor_.RunReady();
   }
   // A router has queued these commands as one op.

@@ -147,7 +147,7 @@ TEST_F(WaitersTest, TriesKeysOfSeveralGroupsInOrder) {
 TEST_F(WaitersTest, APopThatCannotBlockIsOneOpUnlessTheGroupsRefuseThat) {
   Block(1, "lmpop 4 a b far c LEFT");
   EXPECT_THAT(Sent(), ElementsAre("lmpop 4 a b far c LEFT"));
-  Answer("-CROSSSLOT the upgrade is not finished\r\n");
+  Answer("-CROSSSLOT Keys are in different shard groups\r\n");
   for (const std::string key : {"a", "b", "far", "c"}) {
     EXPECT_THAT(Sent(), ElementsAre("lmpop 1 " + key + " LEFT"));
     Answer(kNull);

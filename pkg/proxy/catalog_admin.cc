@@ -144,8 +144,6 @@ class MetaCatalogAdmin final : public CatalogAdmin {
     background_->PostAfter(pause, [this, moving = std::move(moving)]() mutable {
       // Only the leader answers this call. A follower's catalog may not have the move yet.
       const absl::StatusOr<metapb::ListMovesReply> reply = Meta()->ListMoves(query_timeout_);
-      // An earlier release only assigns slots without an owner, and has waited for that.
-      if (absl::IsUnimplemented(reply.status())) return moving.done(absl::OkStatus());
       const absl::Status state =
           reply.ok()
               ? StateOfMove(reply->catalog(), moving.gid, moving.slots)

@@ -77,7 +77,7 @@ TEST(CatalogAdminTest, OneQuestionAnswersAllWhoWait) {
 // Slots 5 and 6 are to move from group 1 to group 2. Slot 5 has arrived.
 class MovingMeta final : public metapb::Meta::Service {
  public:
-  enum End { kArrives, kCancelled, kNever, kOldRelease };
+  enum End { kArrives, kCancelled, kNever };
   explicit MovingMeta(End end) : end_(end) {}
 
   grpc::Status Move(grpc::ServerContext*, const metapb::MoveRequest*, metapb::MoveReply*) override {
@@ -86,7 +86,6 @@ class MovingMeta final : public metapb::Meta::Service {
   // The move ends after the first look.
   grpc::Status ListMoves(grpc::ServerContext*, const metapb::ListMovesRequest*,
                          metapb::ListMovesReply* reply) override {
-    if (end_ == kOldRelease) return {grpc::StatusCode::UNIMPLEMENTED, ""};
     const bool ended = looks++ > 0 && end_ != kNever;
     catalog::SlotRange& range = *reply->mutable_catalog()->add_slots();
     range.set_gid(2);
@@ -123,7 +122,6 @@ TEST(CatalogAdminTest, AMoveIsDoneWhenAllSlotsHaveArrived) {
   MovingMeta meta(MovingMeta::kArrives);
   EXPECT_EQ(meta.AskToMove(), absl::OkStatus());
   EXPECT_EQ(meta.looks, 2);
-  EXPECT_EQ(MovingMeta(MovingMeta::kOldRelease).AskToMove(), absl::OkStatus());
 }
 
 TEST(CatalogAdminTest, AMoveThatIsCancelledOrTakesLongSaysHowFarItIs) {

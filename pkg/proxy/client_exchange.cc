@@ -112,7 +112,7 @@ void ClientExchange::OnOutcome(const pubsub::Outcome& outcome) {
   const uint64_t number = outcome.ticket.number;
   const auto found = gatherings_.find(number);
   if (found == gatherings_.end()) return;
-  if (!outcome.error.empty() || outcome.upgrading != 0) return End(number);
+  if (!outcome.error.empty()) return End(number);
   Gathering& gathering = found->second;
   gathering.asked = outcome.receivers - (gathering.echoed && outcome.receivers > 0 ? 1 : 0);
   EndIfComplete(number);

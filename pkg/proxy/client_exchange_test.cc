@@ -155,7 +155,6 @@ TEST_F(ClientExchangeTest, APauseAndItsEndReachAllProxies) {
   expect_everywhere(seconds(0), PauseScope::kNothing);
 }
 
-// A proxy of 0.9.0 looks the same: the broker counts it, and it gives no answer.
 TEST_F(ClientExchangeTest, APauseReportsALateProxy) {
   peers_[2].stopped = true;
   Ask(Verb::kPauseAll, {}, std::chrono::seconds(5));

@@ -31,7 +31,7 @@ struct ClientFilter {
 };
 
 struct ClientRequest {
-  // Other proxies read these values. Those of 0.9.0 do not answer the last three.
+  // Other proxies read these values.
   enum class Verb : uint8_t {
     kList = 1,
     kKill = 2,

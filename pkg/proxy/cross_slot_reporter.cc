@@ -80,8 +80,7 @@ void CrossSlotReporter::Turn(Clock::Duration now, const CatalogsInForce& catalog
   meta_.ReportProxy(std::move(request), [this, now](const auto& reply) { OnAnswer(now, reply); });
 }
 
-// Each report has all counts, so a lost one needs no retry. An earlier release of meta does not
-// know the call.
+// Each report has all counts, so a lost one needs no retry.
 void CrossSlotReporter::OnAnswer(Clock::Duration sent_at,
                                  const absl::StatusOr<metapb::ReportProxyReply>& reply) {
   if (reply.ok()) {
@@ -91,7 +90,7 @@ void CrossSlotReporter::OnAnswer(Clock::Duration sent_at,
                                                                   : std::nullopt);
   }
   const absl::Status& status = reply.status();
-  const bool failed = !status.ok() && !absl::IsUnimplemented(status);
+  const bool failed = !status.ok();
   if (failing_.exchange(failed) || !failed) return;
   logger_->info("cannot report commands with keys in several slots to meta: {}",
                 std::string(status.message()));

@@ -153,13 +153,10 @@ TEST_F(CrossSlotReporterTest, ReportsOutOfTurnOnceAllThreadsKnowOfAnAbandonedGro
   EXPECT_EQ(meta_.reports.size(), 3u) << "a second group has joined the rescue";
 }
 
-TEST_F(CrossSlotReporterTest, IsQuietAboutAnOldMetaAndLogsOtherFailuresOnce) {
-  meta_.status = absl::UnimplementedError("");
-  RunFor(std::chrono::seconds(15));
-  EXPECT_EQ(meta_.reports.size(), 3u) << "meta may be upgraded at any time";
-  EXPECT_EQ(log_.str(), "");
+TEST_F(CrossSlotReporterTest, KeepsReportingAndLogsAFailureOnce) {
   meta_.status = absl::UnavailableError("nobody there");
   RunFor(std::chrono::seconds(15));
+  EXPECT_EQ(meta_.reports.size(), 3u);
   EXPECT_EQ(std::ranges::count(log_.str(), '\n'), 1) << log_.str();
 }
 

@@ -11,10 +11,7 @@ namespace {
 
 class DemotionTest : public ProxyServerTest {
  protected:
-  DemotionTest() {
-    options_.io_threads = 1;
-    shard_.apply_level = kStandbyLevel;
-  }
+  DemotionTest() { options_.io_threads = 1; }
 
   // Returns once the proxy has the catalog.
   void SetDemoted(bool demoted) {

@@ -38,7 +38,7 @@ class EventsKeeper {
  private:
   enum class State { kNoAnswer, kNeverSet, kSet };
   struct Answer {
-    State state = State::kNoAnswer;  // it has no leader, or is being upgraded
+    State state = State::kNoAnswer;  // it has no leader
     std::string letters = {};
   };
 

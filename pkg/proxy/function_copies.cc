@@ -82,7 +82,7 @@ void FunctionKeeper::Turn(Clock::Duration now) {
   for (const uint64_t gid : std::vector<uint64_t>(groups_)) {
     router_.SubmitToGroup(gid, redis::kKdbFunctionStamp, {redis::kKdbFunctionStamp.name}, order_,
                           [this, gid](const std::string& reply) {
-                            // A group that is down or being upgraded waits for a later round.
+                            // A group that is down waits for a later round.
                             if (const auto stamp = BulkOfReply(reply)) stamps_[gid] = *stamp;
                             if (--unanswered_ == 0) Compare();
                           });

@@ -26,7 +26,7 @@ class FunctionCopiesTest : public routing::RouterFixture {
     Send("flushall", warm_);
     Settle();
     for (const uint64_t gid : {1, 2}) {
-      links_.Of(gid)->Opened(7 + gid, kStreamLevel);
+      links_.Of(gid)->Opened(7 + gid);
       Settle();
       AnswerWrites(gid);
     }
@@ -128,11 +128,11 @@ TEST_F(FunctionCopiesTest, AGroupThatARescueFillsGetsNewerLibrariesWithoutAPause
   keeper_->SetCatalog(*table);
   keeper_->Turn(clock_.Monotonic());
   Settle();
-  links_.Of(3)->Opened(10, kStreamLevel);
-  Settle();
   AnswerReads(1, "$1\r\n2\r\n");
   AnswerReads(3, "$1\r\n1\r\n");
   AnswerReads(1, "$3\r\nset\r\n");
+  links_.Of(3)->Opened(10);
+  Settle();
   EXPECT_THAT(AnswerWrites(3), ElementsAre("kdb.setfunctions set"));
 }
 

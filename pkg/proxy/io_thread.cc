@@ -284,15 +284,6 @@ size_t IoThread::VisitClients(uint64_t id, const std::function<bool(Connection&)
   return counted;
 }
 
-// A client empties its cache when its connection ends.
-void IoThread::EndTrackingClients() {
-  for (const auto& [id, connection] : connections_) {
-    if (connection->session().info().tracking.on) {
-      connection->DrainAlone(CloseReason::kMissedMessages);
-    }
-  }
-}
-
 void IoThread::SetRefusal(std::string_view refusal) {
   if (std::exchange(refusal_, refusal) == refusal) return;
   if (waiters_ != nullptr) waiters_->SetDemoted(!refusal.empty());
@@ -357,7 +348,6 @@ void IoThread::Drain(std::chrono::milliseconds grace) {
   executor_.Post([this, grace] {
     draining_ = true;
     shard_probe_.Stop();
-    tracking_check_.Stop();
     if (keepers_) keepers_->Stop();
     if (waiters_ != nullptr) waiters_->Drain(clock().Monotonic() + grace);
     for (const auto& [id, connection] : connections_) connection->Retire();
@@ -469,7 +459,6 @@ void IoThread::Tick() {
   last_tick_.store(clock().Monotonic(), std::memory_order_relaxed);
   if (router_ != nullptr) {  // else this stops
     shard_probe_.Turn(clock().Monotonic());
-    tracking_check_.Turn(clock().Monotonic());
     shared_.cross_slots.Add(router_->TakeCrossSlots());
     if (keepers_) keepers_->Turn(clock().Monotonic());
   }

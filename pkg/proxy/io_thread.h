@@ -30,7 +30,6 @@
 #include "pkg/proxy/keepers.h"
 #include "pkg/proxy/push/subscriber_index.h"
 #include "pkg/proxy/push/tracker.h"
-#include "pkg/proxy/push/tracking_check.h"
 #include "pkg/proxy/shard_watch.h"
 #include "pkg/proxy/thread_packing.h"
 #include "pkg/routing/frame_shard_link.h"
@@ -145,7 +144,6 @@ class IoThread {
   Tracker& tracker() { return tracker_; }
   Redirects& redirects() { return shared_.redirects; }
   Monitors& monitors() { return monitors_; }
-  TrackingCheck& tracking_check() { return tracking_check_; }
   const Clock& clock() const { return shared_.context.clock; }
   const ConnectionLimits& limits() const { return options_.connection; }
   std::atomic<size_t>& blocking_requests() { return shared_.blocking_requests; }
@@ -181,7 +179,6 @@ class IoThread {
   void Admit(net::Socket socket, uint64_t client_id);
   Connection& Add(net::Socket socket, ClientInfo info);
   void Drop(Connection& connection);
-  void EndTrackingClients();
   void SetRefusal(std::string_view refusal);
   void NoteLoad();
   void DrainSilent(std::chrono::milliseconds silence);
@@ -213,7 +210,6 @@ class IoThread {
   std::unique_ptr<blocking::Waiters> waiters_;
   SubscriberIndex subscribers_;
   Tracker tracker_;
-  TrackingCheck tracking_check_{*router_, [this] { EndTrackingClients(); }};
   Monitors monitors_;
   ClientGate gate_{shared_, [this] { CheckDrained(); }};
   PauseScope paused_ = PauseScope::kNothing;  // the widest that a client here waits for

@@ -7,7 +7,6 @@
 #include "pkg/proxy/function_copies.h"
 #include "pkg/redis/producer_defaults.h"
 #include "pkg/routing/router.h"
-#include "pkg/shard/feature_versions.h"
 #include "pkg/shard/slot_table.h"
 
 namespace kdb::proxy {
@@ -20,7 +19,7 @@ class Keepers {
 
   void SetCatalog(const shard::SlotTable& table) {
     events_.SetCatalog(table);
-    if (shard::IsFinalized(table.catalog().apply_level())) idmp_.SetCatalog(table);
+    idmp_.SetCatalog(table);
     functions_.SetCatalog(table);
   }
 

@@ -1,11 +1,8 @@
 #include "pkg/proxy/last_save.h"
 
-#include "pkg/shard/feature_versions.h"
-
 namespace kdb::proxy {
 
 void LastSave::Follow(const catalog::Catalog& catalog, int64_t now_ms) {
-  if (catalog.apply_level() < shard::kBackupNoteLevel) return;
   MutexLock lock(mu_);
   backups_ = catalog.backups();
   if (!noted_since_ms_) noted_since_ms_ = now_ms;

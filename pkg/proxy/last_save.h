@@ -21,8 +21,8 @@ class LastSave {
 
   // Takes each new catalog. `now_ms` is the wall time, here and below.
   void Follow(const catalog::Catalog& catalog, int64_t now_ms);
-  // Without a backup, the time is that of the first catalog that could have shown one, as a Redis
-  // reports its start. While no catalog can, it is the present, so that no alert fires falsely.
+  // Without a backup, the time is that of the first catalog, as a Redis reports its start. Before
+  // that catalog it is the present, so that no alert fires falsely.
   Fields Get(int64_t now_ms) const;
 
  private:

@@ -2,15 +2,11 @@
 
 #include <gtest/gtest.h>
 
-#include "pkg/shard/feature_versions.h"
-
 namespace kdb::proxy {
 namespace {
 
 class LastSaveTest : public ::testing::Test {
  protected:
-  LastSaveTest() { catalog_.set_apply_level(shard::kFinalized.meta); }
-
   catalog::Catalog catalog_;
   LastSave save_;
 };
@@ -25,12 +21,8 @@ TEST_F(LastSaveTest, WithoutABackupTheTimeStandsAtTheFirstCatalog) {
   EXPECT_TRUE(fields.failed);
 }
 
-TEST_F(LastSaveTest, TheTimeIsThePresentUntilTheFinalization) {
+TEST_F(LastSaveTest, TheTimeIsThePresentUntilTheFirstCatalog) {
   EXPECT_EQ(save_.Get(1000).time_s, 1);
-  catalog_.set_apply_level(shard::kPreviousRelease.meta);
-  save_.Follow(catalog_, 2000);
-  EXPECT_EQ(save_.Get(3000).time_s, 3);
-  catalog_.set_apply_level(shard::kFinalized.meta);
   save_.Follow(catalog_, 4000);
   EXPECT_EQ(save_.Get(9000).time_s, 4);
 }

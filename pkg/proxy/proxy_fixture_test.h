@@ -14,6 +14,7 @@
 #include "pkg/redis/changed_keys.h"
 #include "pkg/resp/reply_writer.h"
 #include "pkg/rpc/server.h"
+#include "pkg/shard/feature_versions.h"
 #include "pkg/wire/batch.h"
 #include "proto/shard.grpc.pb.h"
 
@@ -80,7 +81,7 @@ class TinyShard final : public shardpb::Admin::Service {
   std::atomic<bool> serves_catalog = true;
   std::atomic<int> voters = 1;       // in the catalog; all at this address
   std::atomic<bool> silent = false;  // takes requests and answers none
-  std::atomic<uint32_t> apply_level = 1;
+  std::atomic<uint32_t> apply_level = shard::kFinalized.groups;
   std::atomic<int64_t> last_not_after_ms = 0;
   std::atomic<uint64_t> last_session = 0;  // that wrote
 
@@ -134,6 +135,7 @@ class TinyShard final : public shardpb::Admin::Service {
       } else if (request.has_read_batch()) {
         reply.set_read_reply(
             shard_.Execute(request.read_batch().batch(), request.read_batch().id()));
+        reply.set_apply_level(shard_.apply_level);
       } else if (request.kind_case() == shardpb::CommandsRequest::kWriteBatch) {
         if (request.write_batch().find("stall") != std::string::npos) return absl::OkStatus();
         reply.set_write_reply(shard_.Execute(request.write_batch(), 0));
@@ -161,7 +163,7 @@ class TinyShard final : public shardpb::Admin::Service {
     wire::Batch batch = *wire::DecodeBatch(bytes);
     wire::BatchReplyBuilder builder;
     builder.Start(batch.header.session, id == 0 ? batch.header.seq : id, 1);
-    if (id == 0) last_session = batch.header.session;
+    if (batch.header.session != 0) last_session = batch.header.session;
     MutexLock lock(mu_);
     for (const wire::Op& op : batch.ops) {
       last_not_after_ms = op.not_after_ms;

@@ -47,10 +47,8 @@ class JoinedScan {
         is_newest_(std::move(is_newest)),
         done_(std::move(done)) {}
 
-  // The router sends a cursor that stays short to the first group, which knows what it means.
   static void Start(std::unique_ptr<JoinedScan> call, const redis::ScanOptions& options) {
-    const bool is_upgraded = call->FirstGroup().level >= kGuardLevel;
-    call->cursor_ = is_upgraded ? redis::LongCursor(options.cursor) : options.cursor;
+    call->cursor_ = redis::LongCursor(options.cursor);
     call->wanted_ = options.count;
     Ask(std::move(call));
   }
@@ -91,9 +89,7 @@ class JoinedScan {
   }
 
   std::string Reply(std::string_view last_keys) const {
-    const routing::GroupView first = FirstGroup();
-    const bool is_old = first.level < kGuardLevel && (first.level_known || first.level > 0);
-    const std::string cursor = std::to_string(is_old ? cursor_ : redis::ShortCursor(cursor_));
+    const std::string cursor = std::to_string(redis::ShortCursor(cursor_));
     return fmt::format("*2\r\n${}\r\n{}\r\n*{}\r\n{}{}", cursor.size(), cursor, count_, keys_,
                        last_keys);
   }
@@ -101,14 +97,6 @@ class JoinedScan {
   uint64_t OwnerOf(uint64_t cursor) const {
     const uint64_t slot = cursor >> redis::kCursorSlotShift;
     return slot < shard::kSlots ? router_.OwnerOf(static_cast<shard::Slot>(slot)) : 0;
-  }
-
-  // While this group may have a leader of an earlier release, its long cursors can look like short
-  // ones. Taking one for a later slot would skip keys.
-  routing::GroupView FirstGroup() const {
-    shard::Slot slot = 0;
-    while (slot + 1 < shard::kSlots && router_.OwnerOf(slot) == 0) ++slot;
-    return router_.ViewOf(router_.OwnerOf(slot));
   }
 
   routing::Router& router_;

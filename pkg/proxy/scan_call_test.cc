@@ -23,12 +23,6 @@ class ScanCallTest : public routing::RouterFixture {
     RouterFixture::SetUp();
     router_->SetCatalog(routing::TableOf(1, {{1, 0, 511}, {2, 512, 1023}}));
   }
-  void TellLevelOfFirstGroup(uint32_t level) {
-    Scan(0);
-    links_.Of(1)->handler.OnApplyLevel(level);
-    Answer(1, Page(0, ""));
-    TakeReplies();
-  }
   void Scan(uint64_t cursor, std::string_view options = "") {
     const std::string line = fmt::format("scan {} {}", cursor, options);
     SubmitScan(
@@ -103,7 +97,6 @@ TEST_F(ScanCallTest, APageDoesNotGoOnBehindALaterCommand) {
 }
 
 TEST_F(ScanCallTest, AGroupThatIsDownCostsNoKeysOfTheGroupBefore) {
-  TellLevelOfFirstGroup(kGuardLevel);
   Scan(0);
   Answer(1, Page(kBorder, "a"));
   RunFor(std::chrono::seconds(11));
@@ -114,7 +107,6 @@ TEST_F(ScanCallTest, AGroupThatIsDownCostsNoKeysOfTheGroupBefore) {
 }
 
 TEST_F(ScanCallTest, GroupsGetLongCursorsAndClientsShortOnes) {
-  TellLevelOfFirstGroup(kGuardLevel);
   for (const uint64_t cursor : {redis::ShortCursor(kBorder), kBorder}) {
     Scan(cursor);
     EXPECT_EQ(Answer(2, Page(kInSecond, "a")), fmt::format("scan {}", kBorder));
@@ -122,26 +114,10 @@ TEST_F(ScanCallTest, GroupsGetLongCursorsAndClientsShortOnes) {
   }
 }
 
-TEST_F(ScanCallTest, TheCursorOfAnEarlierReleaseIsNotRounded) {
-  TellLevelOfFirstGroup(kGuardLevel);
+TEST_F(ScanCallTest, ACursorThatOnlyTheLongFormCanNameIsNotRounded) {
   Scan(kBorder);
   Answer(2, Page(kInSecond + 5, "a"));
   EXPECT_THAT(TakeReplies(), ElementsAre(Page(kInSecond + 5, "a")));
-}
-
-TEST_F(ScanCallTest, CursorsStayLongUntilTheFirstGroupIsUpgraded) {
-  TellLevelOfFirstGroup(kPriceLevel);
-  const uint64_t in_slot_zero = redis::ShortCursor(kInSecond);
-  Scan(in_slot_zero, "count 1");
-  EXPECT_EQ(Answer(1, Page(kBorder, "a")), fmt::format("scan {} count 1", in_slot_zero));
-  EXPECT_THAT(TakeReplies(), ElementsAre(Page(kBorder, "a")));
-}
-
-TEST_F(ScanCallTest, AProxyThatKnowsNoLevelLetsTheFirstGroupReadTheCursor) {
-  Scan(redis::ShortCursor(kInSecond));
-  EXPECT_EQ(Answer(1, Page(kInSecond, "")), fmt::format("scan {}", redis::ShortCursor(kInSecond)));
-  EXPECT_EQ(Answer(2, Page(0, "a")), fmt::format("scan {}", kInSecond));
-  EXPECT_THAT(TakeReplies(), ElementsAre(Page(0, "a")));
 }
 
 }  // namespace

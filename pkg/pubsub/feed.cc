@@ -123,22 +123,20 @@ void Feed::OnLeader(GroupFeed& group) {
 void Feed::AnswerWaiters() {
   if (waiters_.empty()) return;
   uint64_t known = groups_.empty() ? 0 : UINT64_MAX;
-  uint64_t upgrading = 0;
   for (const auto& [gid, group] : groups_) {
-    // A spare group that is down, or of an earlier release, must not slow every SUBSCRIBE.
-    const bool away = group.feed->upgrading() || group.feed->LeaderlessFor(kSubscribePatience);
+    // A spare group that is down must not slow every SUBSCRIBE.
+    const bool away = group.feed->LeaderlessFor(kSubscribePatience);
     if (group.left_at.has_value() || (!group.serves && away)) continue;
     known = std::min(known, group.feed->known());
-    if (group.feed->upgrading()) upgrading = gid;
   }
   const Clock::Duration now = clock_.Monotonic();
   while (!waiters_.empty()) {
     const Waiter& waiter = waiters_.front();
-    if (upgrading == 0 && waiter.change > known && waiter.deadline > now) return;
+    if (waiter.change > known && waiter.deadline > now) return;
     for (const auto& [gid, group] : groups_) group.feed->TellWhenKnown(waiter.change);
-    OnHappening(Outcome{.ticket = waiter.ticket, .upgrading = upgrading});
+    OnHappening(Outcome{.ticket = waiter.ticket});
     waiters_.pop_front();
-    if (upgrading == 0 && !std::exchange(confirmed_any_, true)) NoteAwaited();
+    if (!std::exchange(confirmed_any_, true)) NoteAwaited();
   }
 }
 
@@ -156,7 +154,7 @@ void Feed::RemindOfUnheardHomes() {
   if (now < remind_at_ || std::ranges::count_if(groups_, serves) < 2) return;
   for (const auto& [gid, group] : groups_) {
     if (!group.serves) continue;
-    if (group.feed->upgrading() || !group.feed->LeaderlessFor(kGapPatience)) continue;
+    if (!group.feed->LeaderlessFor(kGapPatience)) continue;
     remind_at_ = now + kGapPatience;
     return OnHappening(Listening());
   }

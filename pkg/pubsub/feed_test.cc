@@ -98,10 +98,8 @@ class Thread final : public Receiver {
         continue;
       }
       const Outcome& outcome = std::get<Outcome>(happening);
-      const std::string what = outcome.upgrading != 0
-                                   ? "group " + std::to_string(outcome.upgrading) + " is old"
-                               : outcome.error.empty() ? std::to_string(outcome.receivers)
-                                                       : outcome.error;
+      const std::string what =
+          outcome.error.empty() ? std::to_string(outcome.receivers) : outcome.error;
       notes.push_back(std::to_string(outcome.ticket.number) + ": " + what);
     }
   }
@@ -406,22 +404,6 @@ TEST_F(FeedTest, NothingWaitsForEver) {
   To().Answer(5);
   Run();
   EXPECT_THAT(thread_.Take(), ElementsAre("3: 5")) << "the late answer is not the next one's";
-}
-
-TEST_F(FeedTest, SaysThatAnUpgradeIsNotFinished) {
-  Publish(1, "a");
-  Subscribe(2, "a");
-  To().handler.OnClosed(absl::UnimplementedError("no such service"));
-  Run();
-  EXPECT_THAT(thread_.Take(), IsEmpty()) << "the other member may know it";
-  To().handler.OnClosed(absl::UnimplementedError("no such service"));
-  Run(milliseconds(100));
-  EXPECT_THAT(thread_.Take(), UnorderedElementsAre("1: group 1 is old", "2: group 1 is old"));
-  Publish(3, "b");
-  EXPECT_THAT(thread_.Take(), ElementsAre("3: group 1 is old"));
-  To().Lead();
-  Publish(4, "c");
-  EXPECT_THAT(To().requests, ElementsAre("c"));
 }
 
 TEST_F(FeedTest, WaitsUntilAGroupIsKnown) {

@@ -40,10 +40,7 @@ void GroupFeed::SetMembers(std::vector<std::string> members, const std::string& 
 
 void GroupFeed::Leave(const pubsubpb::NotLeading& word) {
   DropLink(word);
-  const Clock::Duration pause = search_.Failed(word.leader_address());
-  const bool asked_all = pause > Clock::Duration::zero();
-  if (asked_all) SetUpgrading(std::exchange(met_old_release_, false));
-  Seek(pause);
+  Seek(search_.Failed(word.leader_address()));
 }
 
 void GroupFeed::Seek(Clock::Duration pause) {
@@ -89,9 +86,7 @@ void GroupFeed::Confirm(uint64_t term) {
   resuming_ = term != 0 && term == resume_term_;
   const bool missed = std::exchange(missed_, false) && !resuming_;
   if (missed && !KDB_MUTANT(feed_hides_gap)) parts_.owner.OnHappening(Gap());
-  met_old_release_ = false;
   search_.Found();
-  SetUpgrading(false);
   parts_.owner.OnLeader(*this);
   if (std::exchange(resuming_, false)) {
     frame_bytes_ += kItemBytes;
@@ -112,18 +107,7 @@ void GroupFeed::Confirm(uint64_t term) {
   SendFrame();
 }
 
-void GroupFeed::SetUpgrading(bool upgrading) {
-  if (std::exchange(upgrading_, upgrading) == upgrading || !upgrading) return;
-  for (Pending& pending : std::exchange(waiting_, {})) {
-    End(pending, {.ticket = pending.ticket, .upgrading = gid_});
-  }
-  parts_.owner.OnProgress();
-}
-
-void GroupFeed::OnClosed(const absl::Status& why) {
-  met_old_release_ |= absl::IsUnimplemented(why);
-  Leave({});
-}
+void GroupFeed::OnClosed(const absl::Status& /*why*/) { Leave({}); }
 
 // --- What the leader says.
 
@@ -188,7 +172,6 @@ void GroupFeed::Submit(const Ticket& ticket, pubsubpb::Request request) {
                   .request = std::move(request)};
   bytes_ += pending.bytes;
   if (has_leader_) return Send(std::move(pending));
-  if (upgrading_) return End(pending, {.ticket = ticket, .upgrading = gid_});
   waiting_.push_back(std::move(pending));
 }
 

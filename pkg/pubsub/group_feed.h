@@ -36,7 +36,7 @@ class GroupFeed final : private BrokerLinkHandler {
     virtual ~Owner() = default;
     // A new leader, which knows of no interest yet.
     virtual void OnLeader(GroupFeed& group) = 0;
-    // What known() and upgrading() say is new.
+    // What known() says is new.
     virtual void OnProgress() = 0;
     virtual void OnHappening(Happening happening) = 0;
     // Gives a request to the lowest group above `gid` that stays and has a leader. False: there is
@@ -63,8 +63,6 @@ class GroupFeed final : private BrokerLinkHandler {
   bool has_leader() const { return has_leader_; }
   // The newest change that the leader has heard of; 0 without one.
   uint64_t known() const { return known_; }
-  // No member that answers is of a release with pub/sub, and some are of one without.
-  bool upgrading() const { return upgrading_; }
   // Of requests without an answer.
   size_t bytes() const { return bytes_; }
   // No request waits for an answer, and none has for `span`.
@@ -111,7 +109,7 @@ class GroupFeed final : private BrokerLinkHandler {
   void OnClosed(const absl::Status& why) override;
   void OnEvent(const std::shared_ptr<const pubsubpb::BrokerFrame>& frame,
                const pubsubpb::Event& event);
-  // The member leads in `term`, which is 0 for an earlier release.
+  // The member leads in `term`, which is 0 if it has not told it.
   void Confirm(uint64_t term);
   // The member does not lead, or is gone: on to the next one.
   void Leave(const pubsubpb::NotLeading& word);
@@ -119,7 +117,6 @@ class GroupFeed final : private BrokerLinkHandler {
   void Seek(Clock::Duration pause);
   void Connect();
   void DropLink(const pubsubpb::NotLeading& word);
-  void SetUpgrading(bool upgrading);
   void Send(Pending pending);
   void SendFrame();
   void AddBytes(size_t bytes);
@@ -147,8 +144,6 @@ class GroupFeed final : private BrokerLinkHandler {
   uint64_t resume_term_ = 0;  // the last leader has sent all messages before this term
   uint32_t resume_feeds_ = 0;
   bool resuming_ = false;  // interests are being sent, and messages have to wait for all of them
-  bool upgrading_ = false;
-  bool met_old_release_ = false;  // in this round of members
   uint64_t known_ = 0;
   uint64_t overdue_ = 0;  // the change of TellWhenKnown; 0: none
   uint64_t told_ = 0;     // the newest change in what was sent

@@ -23,7 +23,6 @@ struct Ticket {
 struct Outcome {
   Ticket ticket;
   std::string error = {};  // RESP's, without the '-'; empty: it was done
-  uint64_t upgrading = 0;  // not 0: this group's release has no pub/sub yet
   uint64_t receivers = 0;  // of a message that was published
   std::shared_ptr<const pubsubpb::Answer> answer = nullptr;  // to a query; shared with its frame
 };
@@ -44,7 +43,7 @@ struct Change {
   std::string name;
   bool more = true;
 };
-// Shared by the client's thread, which may take them back, and the feed.
+// They pass from the client's thread to the feed without a copy.
 using Changes = std::shared_ptr<const std::vector<Change>>;
 inline Changes Share(std::vector<Change> changes) {
   return std::make_shared<const std::vector<Change>>(std::move(changes));
@@ -62,7 +61,7 @@ inline pubsubpb::Request SignalRequest(std::string name, std::string payload) {
 // A request that asks nothing. It is answered when all proxies have what its group has published.
 inline pubsubpb::Request BareFence() {
   pubsubpb::Request request;
-  request.mutable_query()->set_about(pubsubpb::Query::COUNT);  // earlier releases know that
+  request.mutable_query()->set_about(pubsubpb::Query::COUNT);
   request.set_fence(true);
   return request;
 }

@@ -144,7 +144,9 @@ using KeyFinder = void (*)(std::span<const std::string_view> args, std::vector<i
 // Says whether a call has certain options. `args` has the command's arity.
 using FormTest = bool (*)(std::span<const std::string_view> args);
 
-// Options that are newer than their command. Calls that pass `test` need the apply level `level`.
+// Options that are newer than the floor, in an older command. A group without them would call them
+// syntax errors, so proxies tell the client about the upgrade.
+// Calls that pass `test` need the apply level `level`.
 struct NewerOptions {
   uint32_t level = 0;  // 0: there are none
   FormTest test = nullptr;
@@ -274,7 +276,7 @@ struct Command {
   std::string_view advice = {};
   // The read that does the same if the call stores nothing: "georadius_ro".
   std::string_view read_form = {};
-  std::array<NewerOptions, 2> newer_forms = {};  // the newest first
+  NewerOptions newer_form = {};
   // If not 0, the command ends with a list of elements that it looks up one by one. Each element
   // has this many arguments.
   uint8_t element_arguments = 0;
@@ -287,8 +289,6 @@ struct Command {
 
   bool has_keys() const { return first_key != 0 || key_count_at != 0 || find_keys != nullptr; }
   bool is(Trait trait) const { return (traits & trait) != 0; }
-  // The apply level that all its options need; 0 if none is newer than the command.
-  uint32_t form_level() const { return newer_forms[0].level; }
 };
 
 // Whether the command goes through the raft log.
@@ -299,9 +299,7 @@ inline bool Writes(const Command& command) {
 // Whether the call has an option that the apply level lacks. `args` has the command's arity.
 inline bool HasNewerForm(const Command& command, std::span<const std::string_view> args,
                          uint32_t level) {
-  return std::ranges::any_of(command.newer_forms, [&](const NewerOptions& form) {
-    return form.level > level && form.test(args);
-  });
+  return command.newer_form.level > level && command.newer_form.test(args);
 }
 
 inline bool ReadsStreams(const Command& command) {

@@ -1,12 +1,11 @@
 // The two forms of a SCAN cursor. Both name the slot and the hash at which the scan goes on, and 0
 // starts and ends a scan.
 //
-//   long:  slot (10 bits), hash (48). Routers and all releases understand it.
+//   long:  slot (10 bits), hash (48). Routers and groups use it.
 //   short: slot (10 bits), top of the hash (24), tag (12). It is below 10^14.
 //
 // Clients get the short form, because JavaScript and Lua keep a cursor in a double, and Lua prints
-// only 14 digits. Releases before 0.8 read a short cursor as an earlier place in slot 0, so they
-// repeat keys and skip none. Their own cursors can have any value, so the tag cannot be certain: it
+// only 14 digits. A long cursor in slot 0 can have any value, so the tag cannot be certain: it
 // takes one in 2^24 for a short one. pkg/exec/FORMAT.md says how that is kept rare.
 #pragma once
 

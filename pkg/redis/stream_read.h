@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "pkg/redis/newer_forms.h"
 #include "pkg/redis/parse.h"
 #include "pkg/redis/table/row.h"
 
@@ -51,7 +50,6 @@ void KeyPositionsAtLevel(const Command& command, ArgSpan args, uint32_t level,
 inline constexpr Command kKdbXread =
     kInternal.Read("kdb.xread", -4, KeysAfter("STREAMS", 1, kRO | kAccess, -1, 2))
         .Level(kStreamLevel)
-        .NewerForm(kQueueLevel, IsNewerRead)
         .FindsKeys(FindStreamKeys)
         .Doc("", "the arguments of XREAD", "XREAD that tells where its streams end");
 

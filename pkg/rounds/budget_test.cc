@@ -8,11 +8,7 @@ constexpr int64_t kStepsOfAnOp = 3'000'000;
 
 class RunBudgetTest : public RoundsTest {
  protected:
-  explicit RunBudgetTest(uint32_t level = kGuardLevel)
-      : RoundsTest(kLoanLevel, {.scripts = {.steps = kStepsOfAnOp}}) {
-    for (auto& [gid, group] : groups_) {
-      group.Apply(kv::EntryKind::kRaiseLevel, kv::EncodeRaiseLevel(level));
-    }
+  RunBudgetTest() : RoundsTest(kv::kApplyLevel, {.scripts = {.steps = kStepsOfAnOp}}) {
     for (int i = 0; i < 20; ++i) Call({"SET", KeyAt(1, i), KeyAt(1, i + 1)});
     WarmUp();
   }
@@ -59,15 +55,6 @@ TEST_F(RunBudgetTest, ASlowOpNeitherPaysNorRepeatsForTheMissesOfAnother) {
   EXPECT_EQ(Await(slow), ":1");
   EXPECT_EQ(proxy_->rounds.committed.Value(), 3) << "the warm-up, and one round for each";
   ExpectNothingOpen();
-}
-
-class EarlierRunBudgetTest : public RunBudgetTest {
- protected:
-  EarlierRunBudgetTest() : RunBudgetTest(kPriceLevel) {}
-};
-
-TEST_F(EarlierRunBudgetTest, EachRunHasAllSteps) {
-  EXPECT_EQ(Call(Chase(kStepsOfAnOp / 2, 2)), ":1");
 }
 
 }  // namespace

@@ -93,7 +93,10 @@ class TestLink final : public routing::ShardLink {
     });
   }
   void SendRead(uint64_t id, std::string batch) override {
-    Hop([this, id, batch = std::move(batch)] { handler_.OnReadReply(group_.Read(id, batch)); });
+    Hop([this, id, batch = std::move(batch)] {
+      handler_.OnApplyLevel(group_.level());
+      handler_.OnReadReply(group_.Read(id, batch));
+    });
   }
 
  private:
@@ -135,11 +138,10 @@ class RoundsTest : public ::testing::Test, private routing::ShardLinkFactory {
     Coordinator coordinator;
   };
 
-  explicit RoundsTest(uint32_t level_of_group_1 = kLoanLevel, const kv::Rules& rules = {}) {
+  explicit RoundsTest(uint32_t level = kv::kApplyLevel, const kv::Rules& rules = {}) {
     for (uint64_t gid = 1; gid <= 3; ++gid) {
       TestGroup& group = groups_.try_emplace(gid, gid, clock_, rules).first->second;
-      group.Apply(kv::EntryKind::kRaiseLevel,
-                  kv::EncodeRaiseLevel(gid == 1 ? level_of_group_1 : kLoanLevel));
+      group.Apply(kv::EntryKind::kRaiseLevel, kv::EncodeRaiseLevel(level));
       kv::OwnSlots own{.slots = {}, .epoch = 1, .assignment = 1};
       for (auto slot = static_cast<shard::Slot>(gid - 1); slot < shard::kSlots; slot += 3) {
         own.slots.push_back(slot);

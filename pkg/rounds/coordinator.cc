@@ -4,9 +4,7 @@
 #include <iterator>
 #include <string>
 
-#include "pkg/base/apply_levels.h"
 #include "pkg/redis/table/internal_commands.h"
-#include "pkg/rounds/round_errors.h"
 #include "pkg/routing/op_keys.h"
 
 namespace kdb::rounds {
@@ -16,6 +14,11 @@ namespace {
 constexpr auto kLookEvery = std::chrono::milliseconds(5);
 // Then an op borrows all slots, and nothing that it misses can be refused.
 constexpr uint32_t kRestartsBeforeAllSlots = 7;
+
+Locking LockingOf(const Member& member) {
+  if (member.keys.empty()) return Locking::kSlots;
+  return member.refusals < Member::kAttemptsAtOnce ? Locking::kKeysAtOnce : Locking::kKeysInOrder;
+}
 
 }  // namespace
 
@@ -79,7 +82,7 @@ void Coordinator::Schedule() {
     }
     if (ahead.HasClient(*member)) continue;
     const std::vector<uint64_t> groups = GroupsOf(*member);
-    const Locking locking = LockingOf(*member, groups);
+    const Locking locking = LockingOf(*member);
     if (std::optional<routing::Reply> reply = Refusal(op, groups)) {
       ahead.AddClient(*member);  // the router may still send the op another way
       refused.emplace_back(&op, *std::move(reply));
@@ -127,11 +130,6 @@ std::vector<uint64_t> Coordinator::GroupsOf(Member& member) const {
   return groups;
 }
 
-Locking Coordinator::LockingOf(const Member& member, const std::vector<uint64_t>& groups) const {
-  if (member.keys.empty() || AnyBelow(kKeyLockLevel, groups)) return Locking::kSlots;
-  return member.refusals < Member::kAttemptsAtOnce ? Locking::kKeysAtOnce : Locking::kKeysInOrder;
-}
-
 // No round starts while one of its groups has no leader: it would keep the others' locks.
 bool Coordinator::IsReady(const Member& member, const std::vector<uint64_t>& groups,
                           Locking locking) {
@@ -163,10 +161,6 @@ std::optional<routing::Reply> Coordinator::Refusal(const routing::ShardOp& op,
   }
   for (const uint64_t gid : groups) {
     const routing::GroupView view = router_.ViewOf(gid);
-    // A group of the first release answers no greeting.
-    if (view.level_known && (view.has_leader ? view.level < kLoanLevel : view.level == 0)) {
-      return Reply(std::string(kOldLevelReply), ReplyKind::kNoRound);
-    }
     const redis::Command* later = view.lends() ? routing::CommandAbove(op, view.level) : nullptr;
     if (later == nullptr) continue;
     Greet(gid);  // its level may have risen
@@ -186,21 +180,11 @@ void Coordinator::Greet(uint64_t gid) {
                          lifetime_.Guard(answered));
 }
 
-bool Coordinator::AnyBelow(uint32_t level, const std::vector<uint64_t>& groups) const {
-  return std::ranges::any_of(groups,
-                             [&](uint64_t gid) { return router_.ViewOf(gid).level < level; });
-}
-
 // An op joins the round that it would otherwise have to wait for. A set of groups has only one
 // round at a time for each possible home, so that rounds grow with the load.
 Draft* Coordinator::DraftFor(const Member& member, const std::vector<uint64_t>& groups,
                              Locking locking, std::vector<Draft>& drafts) const {
-  // Below kOrderLevel, a group would let an op of a run pass a refused one.
-  auto takes = [&](const Draft& draft) {
-    const bool loses_order = draft.IsChainedWith(member) &&
-                             (AnyBelow(kOrderLevel, groups) || AnyBelow(kOrderLevel, draft.groups));
-    return draft.HasRoomFor(member, locking) && !loses_order;
-  };
+  auto takes = [&](const Draft& draft) { return draft.HasRoomFor(member, locking); };
   auto meets = [&](const Draft& draft) { return draft.Meets(member, locking); };
   if (const auto met = std::ranges::find_if(drafts, meets); met != drafts.end()) {
     return std::none_of(std::next(met), drafts.end(), meets) && takes(*met) ? &*met : nullptr;

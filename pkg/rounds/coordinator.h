@@ -55,14 +55,12 @@ class Coordinator final : public routing::CrossGroup {
   Company RunningOps(Clock::Duration now) const;
   // Returns them in ascending order. It may add slots to the member.
   std::vector<uint64_t> GroupsOf(Member& member) const;
-  Locking LockingOf(const Member& member, const std::vector<uint64_t>& groups) const;
   // Notes in the op what it waits for.
   bool IsReady(const Member& member, const std::vector<uint64_t>& groups, Locking locking);
   // Returns the error if one of the groups is abandoned, or too old for the op.
   std::optional<routing::Reply> Refusal(const routing::ShardOp& op,
                                         const std::vector<uint64_t>& groups);
   void Greet(uint64_t gid);
-  bool AnyBelow(uint32_t level, const std::vector<uint64_t>& groups) const;
   // Returns the draft that takes the member, perhaps a new one. Null: it has to wait.
   Draft* DraftFor(const Member& member, const std::vector<uint64_t>& groups, Locking locking,
                   std::vector<Draft>& drafts) const;

@@ -44,7 +44,6 @@ void Draft::Add(Member member, Locking its_locking, const std::vector<uint64_t>&
     groups = std::move(all);
   }
   if (its_locking == Locking::kKeysInOrder) locking = its_locking;
-  chained = IsChainedWith(member);
   company.Add(member, locking);
   bytes += member.op->bytes();
   max_ops = std::min(max_ops, member.max_company);

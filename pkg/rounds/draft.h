@@ -46,9 +46,6 @@ struct Draft {
   bool Meets(const Member& member, Locking its_locking) const {
     return company.HasClient(member) || company.Conflicts(member, its_locking);
   }
-  bool IsChainedWith(const Member& member) const {
-    return chained || (company.HasClient(member) && member.op->order->NeedsChain(*member.op));
-  }
   // A round never locks both keys and slots. Either all of its ops wait for expiry, or none does.
   bool HasRoomFor(const Member& member, Locking its_locking) const;
   void Add(Member member, Locking its_locking, const std::vector<uint64_t>& its_groups);
@@ -62,7 +59,6 @@ struct Draft {
   Company company;
   size_t bytes = 0;
   size_t max_ops = kMaxKeys;
-  bool chained = false;  // the order of two of its ops needs kOrderLevel
 };
 
 }  // namespace kdb::rounds

@@ -9,12 +9,7 @@ namespace {
 
 class ExpiryOrderTest : public RoundsTest {
  protected:
-  ExpiryOrderTest() {
-    for (auto& [gid, group] : groups_) {
-      group.Apply(kv::EntryKind::kRaiseLevel, kv::EncodeRaiseLevel(kv::kApplyLevel));
-    }
-    WarmUp();
-  }
+  ExpiryOrderTest() { WarmUp(); }
 
   // Returns when two keys with the same expiry time have just expired in the group that is ahead.
   void ExpireOneOfTwo(int64_t ahead_ms) {

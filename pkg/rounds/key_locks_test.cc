@@ -10,13 +10,7 @@ using ::testing::StartsWith;
 
 class KeyRoundTest : public RoundsTest {
  protected:
-  explicit KeyRoundTest(uint64_t old_group = 0) {
-    for (auto& [gid, each] : groups_) {
-      each.Apply(kv::EntryKind::kRaiseLevel,
-                 kv::EncodeRaiseLevel(gid == old_group ? kOrderLevel : kKeyLockLevel));
-    }
-    WarmUp();
-  }
+  KeyRoundTest() { WarmUp(); }
 
   static std::string Beside(const std::string& key, int nth = 0) {
     return "{" + key + "}" + std::to_string(nth);
@@ -154,21 +148,6 @@ TEST_F(KeyRoundTest, ThreeProxiesShareTwoHotKeys) {
   for (const std::string* reply : replies) EXPECT_THAT(*reply, ::testing::ContainsRegex("^[*$:]"));
   EXPECT_EQ(Call({"MGET", a_, b_}), "*2 $3 300 $3 300");
   ExpectNothingOpen();
-}
-
-class OldLenderTest : public KeyRoundTest {
- protected:
-  OldLenderTest() : KeyRoundTest(/*old_group=*/1) {}
-};
-
-TEST_F(OldLenderTest, OnlyItsRoundsLockSlots) {
-  EXPECT_TRUE(LocksOf({"MSET", a_, "1", b_, "1"}).locked.empty());
-  EXPECT_TRUE(LocksOf({"MSET", b_, "1", c_, "1"}).lent.none());
-}
-
-TEST_F(OldLenderTest, APatternBecomesItsPrefix) {
-  for (int i = 0; i < 30; ++i) Call({"SET", "p:" + std::to_string(i), "v"});
-  EXPECT_EQ(Call({"EVAL", "return #redis.call('keys', 'p:*5')", "0"}), ":3");
 }
 
 TEST_F(KeyRoundTest, LendersSendOnlyTheNamesThatMatch) {

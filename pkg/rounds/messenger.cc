@@ -3,7 +3,6 @@
 #include <string>
 #include <utility>
 
-#include "pkg/base/apply_levels.h"
 #include "pkg/redis/demoted.h"
 
 namespace kdb::rounds {
@@ -11,11 +10,7 @@ namespace {
 
 // Groups know these ops by their shape (wire::IsLoanOp), so the command table has no rows for them.
 constexpr redis::Command LoanRow(std::string_view name, int arity, uint32_t flags) {
-  return {.name = name,
-          .arity = arity,
-          .flags = flags,
-          .route = redis::Route::kSingle,
-          .level = kLoanLevel};
+  return {.name = name, .arity = arity, .flags = flags, .route = redis::Route::kSingle};
 }
 constexpr redis::Command kLoanRow = LoanRow(wire::kLoanCommand, 2, redis::kWrite);
 constexpr redis::Command kRunRow = LoanRow(wire::kRunCommand, 3, redis::kWrite);

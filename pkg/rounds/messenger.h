@@ -22,7 +22,7 @@ class Messenger {
   //   UNKNOWN             the op may have been executed
   //   RESOURCE_EXHAUSTED  not executed: the leader's disk is full
   //   FAILED_PRECONDITION not executed: the group is demoted, and lends nothing
-  //   UNAVAILABLE         not executed: no leader in time, no such group, or its level is too low
+  //   UNAVAILABLE         not executed: no leader in time, no such group, or it is below the floor
   template <typename Answer>
   using Done = absl::AnyInvocable<void(const absl::StatusOr<Answer>& answer)>;
 

@@ -7,12 +7,7 @@ namespace {
 
 class MultiKeyTest : public RoundsTest {
  protected:
-  MultiKeyTest() {
-    for (auto& [gid, each] : groups_) {
-      each.Apply(kv::EntryKind::kRaiseLevel, kv::EncodeRaiseLevel(kOrderLevel));
-    }
-    WarmUp();
-  }
+  MultiKeyTest() { WarmUp(); }
 
   // Both count from the last call.
   double NewRounds() {
@@ -193,20 +188,6 @@ TEST_F(MultiKeyTest, ScriptsThatMissNeedALongerBurst) {
   EXPECT_EQ(NewRounds(), 1);
   EXPECT_EQ(Alternate(script, 20), ":20");
   EXPECT_EQ(NewRounds(), 0);
-}
-
-class MultiKeyUpgradeTest : public RoundsTest {
- protected:
-  MultiKeyUpgradeTest() : RoundsTest(kStepLevel) {}
-};
-
-TEST_F(MultiKeyUpgradeTest, AGroupWithoutLoansGetsPartsInOrder) {
-  for (const std::string& key : {a_, b_, c_}) Call({"SET", key, "0"});
-  routing::ClientHandle client;
-  const std::string& cut = Send({"MSET", a_, "1", b_, "1"}, client);
-  Send({"MSET", b_, "2", c_, "2"}, client);
-  EXPECT_EQ(Await(Send({"MGET", a_, b_, c_}, client)), "*3 $1 1 $1 2 $1 2");
-  EXPECT_EQ(cut, "+OK");
 }
 
 }  // namespace

@@ -51,15 +51,22 @@ TEST_F(RoundsTest, NothingOvertakesAScriptThatStraysForTheFirstTime) {
   }
 }
 
-// Below kOrderLevel the group might refuse the command, and still let the script reach its key.
-TEST_F(RoundsTest, AScriptWaitsForEarlierCommandsAtItsGroup) {
+// The script names the slot that it follows, so both fit into one log entry.
+TEST_F(RoundsTest, AScriptFollowsEarlierCommandsAtItsGroup) {
   WarmUp();
   const uint64_t before = group(1).entries;
+  std::vector<shard::Slot> followed;
+  group(1).answers = [&followed](std::string_view bytes) {
+    const wire::Batch batch = wire::DecodeBatch(bytes).value();
+    followed.assign(batch.ops.back().follows.begin(), batch.ops.back().follows.end());
+    return true;
+  };
   routing::ClientHandle client;
   Send({"SET", KeyAt(1, 1), "first"}, client);
   const std::string& seen = Send({"EVAL", kReadsArgument, "1", a_, KeyAt(1, 1)}, client);
   EXPECT_EQ(Await(seen), "$5 first");
-  EXPECT_EQ(group(1).entries - before, 2);
+  EXPECT_EQ(group(1).entries - before, 1);
+  EXPECT_THAT(followed, ::testing::ElementsAre(shard::SlotOf(KeyAt(1, 1))));
 }
 
 TEST_F(RoundsTest, OneStrayCallIsSoonForgotten) {

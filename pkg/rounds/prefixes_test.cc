@@ -8,13 +8,7 @@ namespace {
 
 class PrefixTest : public RoundsTest {
  protected:
-  explicit PrefixTest(uint64_t old_group = 0) {
-    for (auto& [gid, group] : groups_) {
-      group.Apply(kv::EntryKind::kRaiseLevel,
-                  kv::EncodeRaiseLevel(gid == old_group ? kPriceLevel : kOrderLevel));
-    }
-    WarmUp();
-  }
+  PrefixTest() { WarmUp(); }
 
   void Fill(const std::string& prefix, int count, size_t value_bytes = 40) {
     const std::string one = std::string(value_bytes - 1, '0') + "1";
@@ -169,21 +163,6 @@ TEST_F(PrefixTest, ACopyTakesOneRunForEachLevelOfItsTree) {
   EXPECT_EQ(Call({"LLEN", c_}), length);
   ExpectNothingOpen();
 }
-
-class PrefixUpgradeTest : public PrefixTest, public ::testing::WithParamInterface<uint64_t> {
- protected:
-  PrefixUpgradeTest() : PrefixTest(GetParam()) {}
-};
-
-TEST_P(PrefixUpgradeTest, OnlyNamesNeedAllGroupsAtTheLevel) {
-  Fill("item:", 60);
-  Fill("item:", 60);
-  EXPECT_THAT(Eval("return redis.call('keys', '*')"), ::testing::StartsWith("-CROSSSLOT"));
-  EXPECT_EQ(Sum("item:", 60), ":60");
-  ExpectNothingOpen();
-}
-
-INSTANTIATE_TEST_SUITE_P(OldGroup, PrefixUpgradeTest, ::testing::Values(1, 2, 3));
 
 TEST(PrefixGuessTest, FindsEachFamilyOfKeys) {
   PrefixGuess guess;

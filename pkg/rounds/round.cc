@@ -5,7 +5,6 @@
 #include <functional>
 #include <utility>
 
-#include "pkg/base/apply_levels.h"
 #include "pkg/base/mutant.h"
 #include "pkg/rounds/round_errors.h"
 #include "pkg/routing/op_keys.h"
@@ -104,16 +103,13 @@ void Round::AddWant(const wire::Want& want) {
   const bool repeated =
       wire::IsPrefix(want.kind) &&
       !lender.prefixes.emplace(want.slot, want.database, want.kind, std::string(want.key)).second;
-  if (!repeated) lender.wants.push_back(WantAt(owner, want));
+  if (!repeated) lender.wants.emplace_back(want);
 }
 
 // Rounds that wait borrow in the order of the groups' ids, so none waits in a circle. The others
 // ask all groups at once. No round waits after a miss.
 void Round::Gather() {
   if (parts_.clock.Monotonic() - began_ >= patience_) return RestartLate();
-  if (WantsPrefixOfOldGroup()) {
-    return DropGuessesOrFail(kNoNamesYetReply, routing::ReplyKind::kNoRound);
-  }
   for (auto& [gid, lender] : lenders_) {
     if (!lender.lacks_locks() && lender.wants.empty()) continue;
     Ask(gid, lender);
@@ -129,9 +125,7 @@ void Round::Ask(uint64_t gid, Lender& lender) {
   if (lends) {
     op.claimant = ClaimantAt(gid);
     if (missed_) op.claimant.id = 0;
-    if (parts_.router.ViewOf(gid).level >= kClockLevel) {
-      op.home_level = parts_.router.ViewOf(home()).level;
-    }
+    op.home_level = parts_.router.ViewOf(home()).level;
     if (locks_keys()) op.keys = RequestFor(lender.keys);
     for (shard::Slot slot = 0; slot < shard::kSlots && !locks_keys(); ++slot) {
       if (slots[slot]) op.slots.push_back(slot);
@@ -139,10 +133,9 @@ void Round::Ask(uint64_t gid, Lender& lender) {
     lender.asked = true;
   }
   if (!lends && !lender.next.empty()) op.from = lender.next;
-  const bool lists = ListsAt(gid);
   bool has_prefix = false;
   for (size_t bytes = 0; op.wants.size() < lender.wants.size() && bytes < kMaxWantBytes;) {
-    wire::Want want = lender.wants[op.wants.size()].view();
+    const wire::Want want = lender.wants[op.wants.size()].view();
     if (wire::IsPrefix(want.kind)) {
       // An answer has one count of keys, so names and guesses go in separate fetches.
       const bool is_guess = want.kind == wire::WantKind::kKeys;
@@ -150,7 +143,6 @@ void Round::Ask(uint64_t gid, Lender& lender) {
       has_prefix = true;
       lender.guessing = is_guess;
     }
-    if (!lists && want.kind == wire::WantKind::kName) want.kind = wire::WantKind::kKey;
     op.wants.push_back(want);
     bytes += op.wants.back().key.size() + sizeof(wire::Want);
   }

@@ -139,18 +139,12 @@ class Round : public std::enable_shared_from_this<Round> {
   std::vector<uint32_t> NumberClients() const;
 
   // --- Names and prefixes, in round_prefixes.cc.
-  // Whether this lender and the home know all kinds of wants.
-  bool ListsAt(uint64_t gid) const;
-  bool WantsPrefixOfOldGroup() const;
-  // Returns the want in a form that the group knows.
-  OwnedWant WantAt(uint64_t gid, const wire::Want& want) const;
   // Follows a fetch. False: the round's prefixes have too many keys.
   bool NoteProgress(Lender& lender, const wire::LoanAnswer& answer);
   // Takes the first key that the member has missed in a run, and may want its relatives.
   void Guess(Member& member, const wire::Want& missed);
   // As FailOrHalve, but a lone op with a guess starts again without it.
-  void DropGuessesOrFail(std::string_view reply,
-                         routing::ReplyKind kind = routing::ReplyKind::kTooLarge);
+  void DropGuessesOrFail(std::string_view reply);
 
   // --- Running and returning, in round_commit.cc.
   void SendRun();

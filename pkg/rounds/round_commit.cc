@@ -68,10 +68,9 @@ void Round::SendRun() {
   routing::OpEncoder encoder;
   for (const Member& member : members_) {
     member.op->NoteSent(now);
-    encoder.Add(*member.op, view.log_time_ms, now, /*resume=*/false, view.level);
+    encoder.Add(*member.op, view.log_time_ms, now, /*resume=*/false);
   }
-  const std::string batch = encoder.Finish(
-      {.may_step = true, .may_borrow = true, .may_throttle = view.level >= kParityLevel});
+  const std::string batch = encoder.Finish({});
   if (batch.size() + parcel_bytes_ > wire::kMaxRunBytes) return DropGuessesOrFail(kTooLargeReply);
   wire::Run run{
       .id = id_,
@@ -79,17 +78,14 @@ void Round::SendRun() {
       .patience_ms = std::chrono::duration_cast<std::chrono::milliseconds>(patience_).count(),
       .parcels = {parcels_.begin(), parcels_.end()}};
   if (missed_) run.claimant.id = 0;
-  if (view.level >= kOrderLevel) run.proxy_level = kPatternLevel;
+  run.proxy_level = kPatternLevel;
   run.expires_in_order = expires_in_order_ =
-      view.level >= wire::kExpiryOrderLevel &&
-      (std::ranges::all_of(members_, &Member::WaitsForExpiry) || KDB_MUTANT(round_waits_for_ever));
+      std::ranges::all_of(members_, &Member::WaitsForExpiry) || KDB_MUTANT(round_waits_for_ever);
   if (locks_keys()) {
     run.keys = RequestFor(KeysOfHome());
     run.clients = NumberClients();
   }
-  if (view.level >= kGuardLevel) {
-    for (const Member& member : members_) run.steps.push_back(member.steps);
-  }
+  for (const Member& member : members_) run.steps.push_back(member.steps);
   for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
     if (home_slots_[slot]) run.slots.push_back(slot);
   }

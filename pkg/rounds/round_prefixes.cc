@@ -1,8 +1,6 @@
 // A round fetches keys by their prefix: for KEYS and SCAN, or as a guess.
 #include <algorithm>
 
-#include "pkg/base/apply_levels.h"
-#include "pkg/redis/glob.h"
 #include "pkg/rounds/round.h"
 #include "pkg/shard/prefix.h"
 
@@ -21,33 +19,6 @@ void DropGuess(Member& member) {
 }
 
 }  // namespace
-
-bool Round::ListsAt(uint64_t gid) const {
-  return std::min(parts_.router.ViewOf(gid).level, parts_.router.ViewOf(home()).level) >=
-         kOrderLevel;
-}
-
-// It is asked after the lends, whose answers have brought the groups' levels up to date.
-bool Round::WantsPrefixOfOldGroup() const {
-  return std::ranges::any_of(lenders_, [this](const auto& each) {
-    const auto& [gid, lender] = each;
-    return lender.lent == lender.slots && !ListsAt(gid) &&
-           std::ranges::any_of(lender.wants, wire::IsPrefix, &OwnedWant::kind);
-  });
-}
-
-// The names with a pattern's prefix include all of its matches.
-OwnedWant Round::WantAt(uint64_t gid, const wire::Want& want) const {
-  OwnedWant known(want);
-  if (want.kind != wire::WantKind::kMatches) return known;
-  const uint32_t level =
-      std::min(parts_.router.ViewOf(gid).level, parts_.router.ViewOf(home()).level);
-  if (level >= kPatternLevel) return known;
-  bool exact = false;
-  known.kind = wire::WantKind::kNames;
-  known.key = redis::GlobPrefix(want.key, &exact);
-  return known;
-}
 
 bool Round::NoteProgress(Lender& lender, const wire::LoanAnswer& answer) {
   constexpr size_t kFetchesOfLargestRound = 16;
@@ -76,14 +47,15 @@ void Round::Guess(Member& member, const wire::Want& missed) {
   for (shard::Slot slot = slots.first; slot < slots.end; ++slot) {
     const uint64_t owner = parts_.router.OwnerOf(slot);
     if (wanted[slot] || owner == 0 || owner >= home() || parts_.router.IsAbandoned(owner)) continue;
-    if (!parts_.router.ViewOf(owner).lends() || !ListsAt(owner)) continue;
+    if (!parts_.router.ViewOf(owner).lends()) continue;
     if (!member.slots[slot]) member.guessed_slots.set(slot);
     Learn(member, {slot, missed.database, wire::WantKind::kKeys, *prefix});
   }
 }
 
-void Round::DropGuessesOrFail(std::string_view reply, routing::ReplyKind kind) {
-  if (std::ranges::none_of(members_, HasGuess)) return FailOrHalve(reply, kind);
+void Round::DropGuessesOrFail(std::string_view reply) {
+  if (std::ranges::none_of(members_, HasGuess))
+    return FailOrHalve(reply, routing::ReplyKind::kTooLarge);
   if (members_.size() == 1) {
     DropGuess(members_.front());
   } else {

@@ -1,6 +1,6 @@
 // Ops across groups without faults: results, cost and limits.
 #include "pkg/base/sha1.h"
-#include "pkg/rounds/cluster_fixture_test.h"
+#include "pkg/rounds/locking_fixture_test.h"
 
 namespace kdb::rounds {
 namespace {
@@ -86,34 +86,46 @@ TEST_F(RoundsTest, ALargeValueTakesFewRuns) {
   ExpectNothingOpen();
 }
 
-TEST_F(RoundsTest, OnlyTheOpThatIsTooLargeFails) {
-  for (int i = 1; i <= 3; ++i) Call({"SETRANGE", KeyAt(1, i), "12000000", "x"});
-  const std::string& large = SendTransaction({{"INCR", b_},
-                                              {"BITCOUNT", KeyAt(1, 1)},
-                                              {"BITCOUNT", KeyAt(1, 2)},
-                                              {"BITCOUNT", KeyAt(1, 3)}});
-  const std::string& small = SendTransaction({{"INCR", b_}, {"INCR", a_}});
+// Only the records of lenders travel, so the large values must not be at the home.
+class LargeRoundTest : public LockingTest {};
+INSTANTIATE_TEST_SUITE_P(Locks, LargeRoundTest, ::testing::ValuesIn(kLockingCases), NameOfCase);
+
+TEST_P(LargeRoundTest, OnlyTheOpThatIsTooLargeFails) {
+  WarmUp();
+  for (const std::string& key : {first_.key, first_.other_key}) {
+    ASSERT_EQ(Call({"SETRANGE", key, "17000000", "x"}), ":17000001");
+  }
+  const std::string& large =
+      Together({{"INCR", second_.key}, {"BITCOUNT", first_.key}, {"BITCOUNT", first_.other_key}});
+  const std::string& small = Increment({second_.key, third_.key});
   EXPECT_THAT(Await(large), HasSubstr("at most 32 MiB"));
   EXPECT_EQ(Await(small), "*2 :1 :1");
   ExpectNothingOpen();
 }
 
-TEST_F(RoundsTest, LargeRoundsTakeTurnsInTheProxysMemory) {
-  for (const std::string& key : {a_, b_}) Call({"SETRANGE", key, "3000000", "x"});
-  const std::string& first = Send({"COPY", a_, c_});
-  const std::string& second = Send({"COPY", b_, KeyAt(3, 1)});
-  EXPECT_EQ(Await(first), ":1");
-  EXPECT_EQ(Await(second), ":1");
+TEST_P(LargeRoundTest, LargeRoundsTakeTurnsInTheProxysMemory) {
+  WarmUp();
+  for (const std::string& key : {first_.key, first_.other_key}) {
+    Call({"SETRANGE", key, "3000000", "x"});
+  }
+  const std::string& one = Together({{"COPY", first_.key, second_.key}});
+  const std::string& other = Together({{"COPY", first_.other_key, third_.key}});
+  EXPECT_EQ(Await(one), "*1 :1");
+  EXPECT_EQ(Await(other), "*1 :1");
   EXPECT_GT(proxy_->rounds.restarted.Value(), 0);
   ExpectNothingOpen();
 }
 
+// A guess follows every fourth miss. Here each family has only four keys, so no guess helps.
 TEST_F(RoundsTest, AScriptThatKeepsNamingNewKeysFails) {
-  for (int i = 0; i < 120; ++i) Call({"SET", KeyAt(1, i), KeyAt(1, i + 1)});
+  auto link = [this](int i) {
+    return static_cast<char>('A' + i / 4) + (":{" + a_ + "}:") + std::to_string(i % 4);
+  };
+  for (int i = 0; i < 120; ++i) Call({"SET", link(i), link(i + 1)});
   const std::string chase =
       "redis.call('set', KEYS[1], 1) local key = ARGV[1] "
       "while key do key = redis.call('get', key) end return 0";
-  EXPECT_THAT(Call({"EVAL", chase, "1", c_, a_}), HasSubstr("after 100 tries"));
+  EXPECT_THAT(Call({"EVAL", chase, "1", c_, link(0)}), HasSubstr("after 100 tries"));
   EXPECT_EQ(Call({"EXISTS", c_}), ":0");
   ExpectNothingOpen();
 }
@@ -144,12 +156,18 @@ TEST_F(RoundsTest, TimeGoesOnForARunWithoutAllSlots) {
   EXPECT_EQ(proxy_->rounds.misses.Value(), 1);
 }
 
-TEST_F(RoundsTest, AWholeDatabaseIsNeverBorrowed) {
-  EXPECT_THAT(Await(SendTransaction({{"INCR", a_}, {"DBSIZE"}})), StartsWith("-CROSSSLOT"));
+TEST_F(RoundsTest, AWholeDatabaseIsListedButNeverFlushed) {
+  Call({"SET", c_, "1"});
+  EXPECT_THAT(Await(SendTransaction({{"INCR", a_}, {"FLUSHDB"}})), StartsWith("-CROSSSLOT"));
   EXPECT_THAT(
-      Call({"EVAL", "redis.call('incr', KEYS[1]) return redis.call('keys', '*')", "2", a_, b_}),
+      Call({"EVAL", "redis.call('incr', KEYS[1]) return redis.call('flushdb')", "2", a_, b_}),
       StartsWith("-CROSSSLOT"));
-  EXPECT_EQ(Call({"DBSIZE"}), ":0");
+  EXPECT_EQ(Call({"MGET", a_, c_}), "*2 $-1 $1 1");
+  EXPECT_EQ(Await(SendTransaction({{"INCR", a_}, {"DBSIZE"}})), "*2 :1 :2");
+  EXPECT_EQ(
+      Call({"EVAL", "redis.call('incr', KEYS[2]) return #redis.call('keys', '*')", "2", a_, b_}),
+      ":3");
+  ExpectNothingOpen();
 }
 
 TEST_F(RoundsTest, OnlyATransactionGetsAdviceAboutTransactions) {
@@ -166,28 +184,6 @@ TEST_F(RoundsTest, AWrongClockFailsTheOp) {
   group(1).ahead_ms = 5000;
   EXPECT_THAT(Call({"MSETNX", a_, "1", b_, "1"}), HasSubstr("clocks"));
   EXPECT_EQ(Call({"DBSIZE"}), ":0");
-  ExpectNothingOpen();
-}
-
-TEST_F(RoundsTest, LaterCommandsAndOptionsNeedTheUpgrade) {
-  EXPECT_THAT(Call({"MSETEX", "2", a_, "1", b_, "1"}),
-              StartsWith("-ERR 'msetex' is not available yet"));
-  EXPECT_THAT(Call({"BITOP", "ONE", a_, b_}),
-              StartsWith("-ERR this form of 'bitop' is not available yet"));
-  EXPECT_EQ(Call({"BITOP", "OR", a_, b_}), ":0");
-  ExpectNothingOpen();
-}
-
-class UpgradeTest : public RoundsTest {
- protected:
-  UpgradeTest() : RoundsTest(kStepLevel) {}
-};
-
-TEST_F(UpgradeTest, OnlyGroupsAtTheLevelLend) {
-  EXPECT_THAT(Call({"MSETNX", a_, "1", b_, "1"}), StartsWith("-CROSSSLOT"));
-  EXPECT_THAT(Call({"EVAL", "return redis.call('get', ARGV[1])", "1", c_, a_}),
-              StartsWith("-CROSSSLOT"));
-  EXPECT_EQ(Call({"MSETNX", b_, "1", c_, "1"}), ":1");
   ExpectNothingOpen();
 }
 

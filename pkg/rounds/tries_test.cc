@@ -14,9 +14,6 @@ constexpr char kMayAppend[] =
 class TriesTest : public RoundsTest {
  protected:
   TriesTest() {
-    for (auto& [gid, group] : groups_) {
-      group.Apply(kv::EntryKind::kRaiseLevel, kv::EncodeRaiseLevel(kPriceLevel));
-    }
     WarmUp();
     for (int i = 0; i < 50; ++i) Call({"EVAL", kMayAppend, "1", a_, a_});
   }

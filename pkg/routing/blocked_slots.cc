@@ -42,7 +42,6 @@ void BlockedSlots::PlanResumes(WriteBatch& batch, bool first,
 }
 
 void BlockedSlots::BeginAnswer(const WriteBatch& batch, std::span<const wire::Result> of_lifts) {
-  may_throttle_ = batch.may_throttle;
   holds_batch_ = false;
   unserved_.reset();
   for (size_t i = 0; i < batch.lifts.size(); ++i) {
@@ -55,7 +54,7 @@ void BlockedSlots::BeginAnswer(const WriteBatch& batch, std::span<const wire::Re
 bool BlockedSlots::NoteResult(const ShardOp& op, wire::ResultCode code) {
   const bool frozen = code == wire::ResultCode::kFrozen;
   const bool follows = frozen && OnlyFollows(op);
-  NoteSlots(op.slots, code, {frozen && op.has_script(), follows, may_throttle_});
+  NoteSlots(op.slots, code, {frozen && op.has_script(), follows, /*may_throttle=*/true});
   deferring_ |= wire::HoldsSession(code);
   met_lock_ |= code == wire::ResultCode::kLocked;
   if (code == wire::ResultCode::kHeld) copied_key_ = WrittenKey(op);

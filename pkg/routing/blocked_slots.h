@@ -62,7 +62,6 @@ class BlockedSlots {
   std::optional<std::string> copied_key_;
 
   // BeginAnswer resets these fields for each answer.
-  bool may_throttle_ = false;
   bool holds_batch_ = false;  // the group has refused all the rest
   // Their lifts were refused, so an op on one of these slots is refused for a reason of its own.
   std::bitset<shard::kSlots> unserved_;

@@ -85,15 +85,10 @@ TEST_F(BlockedSlotsTest, AnOpThatSharesASlotGetsALiftAndItsRefusalIsItsOwn) {
   EXPECT_FALSE(blocked_.NoteResult(second, Code::kFrozen));
 }
 
-TEST_F(BlockedSlotsTest, AScriptThatFollowsBlocksAllSlotsOnlyBeforeThrottling) {
-  batch_.may_throttle = true;
+TEST_F(BlockedSlotsTest, AScriptThatFollowsBlocksNoOtherSlot) {
   Refuse({1});
   blocked_.NoteResult(Add("eval", {1}), Code::kFrozen);
   EXPECT_FALSE(IsBlocked(2));
-  batch_.may_throttle = false;
-  Answer();
-  blocked_.NoteResult(Add("eval", {1}), Code::kFrozen);
-  EXPECT_TRUE(IsBlocked(2));
 }
 
 TEST_F(BlockedSlotsTest, AHeldWriteDefersTheRestAndNamesItsKey) {

@@ -57,7 +57,7 @@ class ClientHandle {
   // Commands that were not sent yet are dropped with their `done`. The others are still answered.
   void Withdraw();
   // From now on, `listener` gets the keys that a command's scripts have used, before its `done`.
-  // Groups below kStepLevel report none. Null ends it. The listener must not call the router.
+  // Null ends it. The listener must not call the router.
   void ReportScriptKeys(ScriptKeysListener listener);
   // Nothing of the client is on its way: another router may take it over.
   bool idle() const;

@@ -4,19 +4,18 @@
 #include <cstdint>
 #include <span>
 
-#include "pkg/base/apply_levels.h"
 #include "pkg/routing/shard_op.h"
 
 namespace kdb::routing {
 
 // Holds a group's leader, level and log time, as far as the router knows them.
 struct GroupView {
-  bool has_leader = false;
-  bool level_known = false;
+  bool has_leader = false;   // that serves: its level is known, and not below the floor
+  bool below_floor = false;  // a leader answers, but its level is below shard::kFloor
   uint32_t level = 0;
   int64_t log_time_ms = 0;  // now, or a little earlier; 0: not known
 
-  bool lends() const { return has_leader && level >= kLoanLevel && log_time_ms != 0; }
+  bool lends() const { return has_leader && log_time_ms != 0; }
 };
 
 // All calls come on the router's thread. None of them may call the router's Submit functions,

@@ -64,7 +64,6 @@ void GroupSession::Enqueue(OpPtr op) {
   const size_t by_args = op->args.size() * limits_.max_batch_bytes / kMaxBatchArgs;
   op->room = op->was_sent() ? 0 : std::max({op->bytes(), by_args, least_room_});
   if (op->place == Place::kReading) {
-    level_wanted_ |= !level_known_ && LaterCommand(*op) != nullptr;
     ReadWindow& window = reads_[WindowOf(*op)];
     window.Add(std::move(op));
   } else {
@@ -143,7 +142,8 @@ void GroupSession::Flush() {
   }
   if (leader_.link() == nullptr) return leader_.Want();
   if (leaving_) return;
-  if (!backing_off_[kReads] && !AwaitsLevel()) {
+  if (!ReachedFloor()) return AskForLevel();
+  if (!backing_off_[kReads]) {
     auto& [first, walks, complete] = reads_;
     SendReads(complete, std::max(limits_.max_in_flight, kReadsInFlight));
     SendReads(first, std::max(limits_.max_in_flight, kReadsInFlight));
@@ -174,10 +174,10 @@ void GroupSession::SendReadBatch(ReadBatch& batch) {
   int64_t log_now = log_time_.At(now);
   for (const OpPtr& op : batch.ops) {
     op->NoteSent(now);
-    encoder_.Add(*op, log_now, now, /*resume=*/false, apply_level_);
+    encoder_.Add(*op, log_now, now, /*resume=*/false);
   }
   batch.outstanding = true;
-  leader_.link()->SendRead(batch.id, encoder_.Finish(NewestHeader()));
+  leader_.link()->SendRead(batch.id, encoder_.Finish({}));
   leader_.Expect();
 }
 
@@ -232,14 +232,14 @@ void GroupSession::Leave(std::string_view hint) {
   greeted_ = false;
   leader_.Leave(hint);
   leaving_ = false;
-  opening_ = false;
+  opening_ = asking_level_ = false;
   leave_hint_.clear();
   window_.NoteLinkLost();
   for (ReadWindow& window : reads_) window.NoteLinkLost();
 }
 
 bool GroupSession::AnyOutstanding() const {
-  return opening_ || window_.AnyOutstanding() ||
+  return opening_ || asking_level_ || window_.AnyOutstanding() ||
          std::ranges::any_of(reads_, &ReadWindow::AnyOutstanding);
 }
 
@@ -273,6 +273,7 @@ void GroupSession::BackOff(Direction direction, size_t refused_bytes) {
 void GroupSession::OnReadReply(std::string_view batch_reply) {
   absl::StatusOr<wire::BatchReply> reply = wire::DecodeBatchReply(batch_reply);
   if (!reply.ok()) return Leave({});
+  if (reply->seq == kLevelQuestionId) return OnLevelQuestionAnswered(*reply);
   ReadWindow& window = reads_[static_cast<size_t>(wire::LaneOf(reply->seq))];
   ReadBatch batch = window.Take(reply->seq);
   if (batch.id == 0) return;

@@ -1,7 +1,8 @@
 // One router's dealings with one shard group: a session of ordered, numbered write batches, at most
 // two in flight, and read batches beside it, those of commands that walk over keys apart. A batch
 // without a definite answer is sent again, the same bytes under the same number, to whoever leads
-// the group, until there is one.
+// the group, until there is one. No op is sent before the group has told a level that is at
+// least shard::kFloor.
 #pragma once
 
 #include <algorithm>
@@ -25,6 +26,7 @@
 #include "pkg/routing/router_metrics.h"
 #include "pkg/routing/session_listener.h"
 #include "pkg/routing/write_window.h"
+#include "pkg/shard/feature_versions.h"
 #include "pkg/wire/read_lane.h"
 
 namespace kdb::routing {
@@ -71,10 +73,11 @@ class GroupSession final : private ShardLinkHandler {
   uint64_t forming_read_batch(const ShardOp& op) const { return reads_[WindowOf(op)].forming(); }
   // Forms no more batches until all are answered, then calls OnReadyToResume.
   void HoldForResume();
-  bool has_leader() const { return leader_.confirmed(); }
-  uint32_t apply_level() const { return apply_level_; }
   GroupView View() const {
-    return {has_leader(), level_known_, apply_level_, log_time_.At(clock_.Monotonic())};
+    return {.has_leader = leader_.confirmed() && ReachedFloor(),
+            .below_floor = leader_.confirmed() && !ReachedFloor(),
+            .level = apply_level_,
+            .log_time_ms = log_time_.At(clock_.Monotonic())};
   }
   // At the end: nothing may be in flight.
   void Close();
@@ -92,6 +95,8 @@ class GroupSession final : private ShardLinkHandler {
   enum Direction { kReads, kWrites };
   // With one op more: what a batch costs the group goes by its keys, too.
   static constexpr size_t kMaxBatchArgs = 4096;
+  // The id of AskForLevel's read batch. No ReadWindow uses it.
+  static constexpr uint64_t kLevelQuestionId = 0;
 
   // --- What the link to the leader tells.
   void OnConnected() override { listener_.WantFlush(); }
@@ -153,20 +158,13 @@ class GroupSession final : private ShardLinkHandler {
   void EvictAll();
   void BackOff(Direction direction, size_t refused_bytes);
 
-  // The newest version of the batch that the group knows.
-  wire::BatchHeader NewestHeader() const {
-    return {.may_step = apply_level_ >= kStepLevel,
-            .may_borrow = apply_level_ >= kLoanLevel,
-            .may_throttle = apply_level_ >= kThrottleLevel};
-  }
-
   // --- group_session_levels.cc
-  // The command of `op` that the group does not know yet, or null.
-  const redis::Command* LaterCommand(const ShardOp& op) const;
-  // Answers those of `reads` that have one.
+  bool ReachedFloor() const { return apply_level_ >= shard::kFloor.groups; }
+  // Takes the place of sending ops until then.
+  void AskForLevel();
+  void OnLevelQuestionAnswered(const wire::BatchReply& reply);
+  // Answers those of `reads` that have a command which the group does not know yet.
   void RefuseLater(std::vector<OpPtr>& reads);
-  // Reads wait for a session to be opened, as its answer tells the level.
-  bool AwaitsLevel() const { return level_wanted_ && !level_known_; }
 
   const uint64_t gid_;
   const GroupLimits limits_;
@@ -188,10 +186,9 @@ class GroupSession final : private ShardLinkHandler {
   bool watching_held_ = false;
   OpEncoder encoder_;
   LogTimeEstimate log_time_;
-  uint32_t apply_level_ = 0;
-  bool level_known_ = false;   // some leader has told it, or is of a release that does not
-  bool level_wanted_ = false;  // by a read
-  bool greeted_ = false;       // the member on this link has told its level, so it was running
+  uint32_t apply_level_ = 0;  // the highest that a member has told
+  bool asking_level_ = false;
+  bool greeted_ = false;  // the member on this link has told its level, so it was running
 
   uint64_t open_request_ = 0;
   bool opening_ = false;

@@ -10,7 +10,6 @@ namespace kdb::routing {
 
 void GroupSession::OnSessionOpened(uint64_t request_id, uint64_t session, int64_t log_time_ms) {
   leader_.Confirm();
-  level_known_ = true;  // earlier releases do not tell theirs
   if (request_id != open_request_ || !opening_) return;
   opening_ = false;
   metrics_.sessions_opened.Increment();
@@ -23,10 +22,7 @@ void GroupSession::OnSessionOpened(uint64_t request_id, uint64_t session, int64_
 void GroupSession::OnSessionRefused(uint64_t request_id, wire::BatchCode why,
                                     std::string_view leader_address) {
   const bool leads = why == wire::BatchCode::kBusy || why == wire::BatchCode::kDiskFull;
-  if (leads) {
-    leader_.Confirm();
-    level_known_ = true;
-  }
+  if (leads) leader_.Confirm();
   if (!leads && why != wire::BatchCode::kFullNoLeader) return Leave(leader_address);
   if (request_id != open_request_ || !opening_) return;
   opening_ = false;

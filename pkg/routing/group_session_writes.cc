@@ -4,13 +4,14 @@
 
 #include "pkg/redis/table/internal_commands.h"
 #include "pkg/routing/group_session.h"
+#include "pkg/routing/op_keys.h"
 #include "pkg/routing/router_errors.h"
 
 namespace kdb::routing {
 
 void GroupSession::SendWrites() {
   if (window_.session() == 0) {
-    if (opening_ || (writes_.empty() && !AwaitsLevel())) return;
+    if (opening_ || writes_.empty()) return;
     opening_ = true;
     open_asked_at_ = clock_.Monotonic();
     leader_.link()->OpenSession(++open_request_);
@@ -77,11 +78,10 @@ std::vector<OpPtr> GroupSession::NextOps(bool first) {
       listener_.Drop(std::move(op));
     } else if (listener_.MustWait(*op)) {
       listener_.TakeBack(std::move(op));
-    } else if (const redis::Command* later = LaterCommand(*op); later != nullptr) {
+    } else if (const redis::Command* later = CommandAbove(*op, apply_level_); later != nullptr) {
       KeepOut(std::move(op), {UpgradeReply(*later, apply_level_, gid_), ReplyKind::kNeedsUpgrade});
     } else {
-      const bool chains = op->order != nullptr && apply_level_ >= kOrderLevel;
-      op->follows = chains ? op->order->Chain(*op) : Slots();
+      op->follows = op->order != nullptr ? op->order->Chain(*op) : Slots();
       bytes += op->bytes();
       args += op->args.size();
       ops.push_back(std::move(op));
@@ -115,14 +115,10 @@ void GroupSession::Encode(WriteBatch& batch, bool first) {
   for (shard::Slot slot : batch.lifts) encoder_.AddLift(slot);
   for (const OpPtr& op : batch.ops) {
     op->NoteSent(now);
-    encoder_.Add(*op, log_now, now, op->resumes(), apply_level_);
+    encoder_.Add(*op, log_now, now, op->resumes());
   }
-  wire::BatchHeader header = NewestHeader();
-  header.session = window_.session();
-  header.seq = batch.seq;
-  header.ack_below = window_.ack_below();
-  batch.may_throttle = header.may_throttle;
-  batch.bytes = encoder_.Finish(header);
+  batch.bytes = encoder_.Finish(
+      {.session = window_.session(), .seq = batch.seq, .ack_below = window_.ack_below()});
 }
 
 void GroupSession::Send(WriteBatch& batch) {

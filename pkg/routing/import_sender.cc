@@ -27,9 +27,7 @@ absl::StatusOr<ImportSender::Answer> ParseImportReply(std::string_view reply, Re
     return answer;
   }
   if (kind == ReplyKind::kDiskFull) return absl::ResourceExhaustedError(text);
-  if (text.starts_with(wire::kImportLevel) || kind == ReplyKind::kNeedsUpgrade) {
-    return absl::UnimplementedError(text);
-  }
+  if (text.starts_with(wire::kImportLevel)) return absl::UnimplementedError(text);
   if (text.starts_with(wire::kImportStale) || text.starts_with("ERR")) {
     return absl::FailedPreconditionError(text);
   }

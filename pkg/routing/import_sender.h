@@ -15,7 +15,8 @@
 
 namespace kdb::routing {
 
-// Returns UNAVAILABLE for an op that timed out while its group had no leader.
+// Returns UNAVAILABLE for an op that timed out while its group had no leader, or was below the
+// floor.
 absl::Status LeaderlessError(std::string_view message);
 bool IsLeaderless(const absl::Status& status);
 
@@ -29,7 +30,7 @@ class ImportSender {
   };
   // Errors:
   //   FAILED_PRECONDITION  the slots are not in that attempt, or the op is malformed
-  //   UNIMPLEMENTED        the group's apply level is too low
+  //   UNIMPLEMENTED        the group's apply level is below that of the records
   //   RESOURCE_EXHAUSTED   the group has no room
   //   UNAVAILABLE          no answer in time, or no such group; the op may have been executed
   // An op can fail although the next one succeeds.

@@ -25,7 +25,7 @@ const redis::Command* CommandAbove(const ShardOp& op, uint32_t level) {
   std::vector<std::string_view> args;
   auto is_above = [&](const redis::Command& command, const OwnedArgs& owned) {
     if (command.level > level) return true;
-    if (command.form_level() <= level) return false;
+    if (command.newer_form.level <= level) return false;
     owned.Views(&args);
     return redis::ArityMatches(command, args.size()) && redis::HasNewerForm(command, args, level);
   };

@@ -48,9 +48,9 @@ Way WayOf(const ShardOp& op, uint64_t gid, const GroupSession& session) {
 
 // An op that a group has seen may have left a claim or a blocked slot there, which only the log
 // ends.
-bool MayBeTried(const ShardOp& op, const GroupSession& session) {
+bool MayBeTried(const ShardOp& op) {
   return redis::RunsScript(*op.command) && op.order != nullptr && !op.retried_read() &&
-         !op.was_sent() && session.apply_level() >= kPriceLevel;
+         !op.was_sent();
 }
 
 }  // namespace
@@ -147,14 +147,12 @@ void Router::Cut(OpPtr op) {
 void Router::Dispatch(OpPtr op, uint64_t gid) {
   GroupSession& session = groups_.SessionOf(gid);
   Way way = WayOf(*op, gid, session);
-  // A cluster's only group neither lends nor moves slots.
-  way.chains = session.apply_level() >= kOrderLevel || !routes_.several_groups();
   if (cross_group_ != nullptr && routes_.several_groups() && TakesTurns(*op)) {
     // By the next flush, the rest of its pipeline has arrived.
     if (op->place == Place::kNew) return places_.Keep(std::move(op), Place::kBehind);
     if (PrefersRound(*op, way)) return Borrow(std::move(op));
   }
-  if (MayBeTried(*op, session)) {
+  if (MayBeTried(*op)) {
     const Way as_read{Place::kReading, gid, session.forming_read_batch(*op)};
     if (op->order->WouldAdmit(*op, as_read) && hints_.Admit(op->script_id())) way = as_read;
   }

@@ -19,8 +19,8 @@ class RouterDatabases : public RouterFixture {
                     [this](const std::string& reply) { replies_.push_back(Flat(reply)); });
     Settle();
   }
-  void Open(uint32_t level) {
-    links_.Of(2)->Opened(7, level);
+  void Open() {
+    links_.Of(2)->Opened(7);
     Settle();
   }
   void SetUp() override {
@@ -31,7 +31,7 @@ class RouterDatabases : public RouterFixture {
 
 TEST_F(RouterDatabases, AllKeysAndWholeDatabasesAreInOneSlot) {
   SendIn(9, "set a 1");
-  Open(kCollectionLevel);
+  Open();
   links_.Of(2)->Executed(0);
   for (const char* line : {"mset a 1 b 2 c 3", "flushdb", "eval x 0", "swapdb 9 9"}) {
     SendIn(9, line);
@@ -50,16 +50,10 @@ TEST_F(RouterDatabases, TwoDatabasesMustBeInOneGroup) {
   }
 }
 
-TEST_F(RouterDatabases, AGroupOfAnEarlierLevelGetsNoDatabase) {
-  SendIn(9, "set a 1");
-  Open(kCollectionLevel - 1);
-  EXPECT_THAT(TakeReplies(), ElementsAre(HasSubstr("'select' is not available yet")));
-}
-
 TEST_F(RouterDatabases, AWithdrawnCommandIsAnsweredOnlyIfItWasSent) {
   SendIn(9, "blpop a 0");
   client_.Withdraw();
-  Open(kCollectionLevel);
+  Open();
   EXPECT_TRUE(router_->idle());
   client_ = ClientHandle();
   SendIn(9, "blpop a 0");

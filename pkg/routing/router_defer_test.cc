@@ -18,7 +18,6 @@ class RouterDefer : public RouterFixture {
   void SetUp() override {
     Make({.script_texts = &texts_}, links_);
     link_ = &Ready();
-    link_->handler.OnApplyLevel(kBudgetLevel);
   }
   // Answers the newest batch.
   void Answer(std::vector<wire::Result> results = {}) {

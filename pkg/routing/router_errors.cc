@@ -2,24 +2,10 @@
 
 #include <fmt/format.h>
 
-#include "pkg/redis/producer_defaults.h"
-#include "pkg/redis/stream_rule.h"
-#include "pkg/redis/table/internal_commands.h"
-#include "pkg/redis/table/stream_rule_rows.h"
 #include "pkg/shard/feature_versions.h"
 
 namespace kdb::routing {
 namespace {
-
-constexpr std::string_view kInternal = "kdb.";
-
-std::string NotYetText(std::string_view command, uint64_t gid) {
-  if (command == redis::kKdbSetStreamRule.name) command = redis::kStreamRuleParameter;
-  if (command == redis::kKdbSetIdmp.name) command = "stream-idmp-*";
-  if (command.starts_with(kInternal)) command.remove_prefix(kInternal.size());  // as for WATCH
-  return fmt::format("'{}' is not available yet: the upgrade of shard group {} is not finished",
-                     command, gid);
-}
 
 std::string What(Awaited awaited, std::string_view where) {
   switch (awaited) {
@@ -87,6 +73,11 @@ std::string TimeoutText(Awaited awaited, std::string_view where, Clock::Duration
                      Seconds(deadline));
 }
 
+std::string BelowFloorText(uint64_t gid, uint32_t level) {
+  return fmt::format("TIMEOUT {}; nothing was executed",
+                     std::string(shard::CheckFloor(gid, level).message()));
+}
+
 std::string LateText(std::string_view where, uint64_t gid, Clock::Duration deadline) {
   return fmt::format(
       "TIMEOUT the command for {} reached shard group {} after its deadline of {:g} s; "
@@ -148,18 +139,11 @@ std::string AbandonedText(uint64_t gid, bool in_round) {
       gid, in_round ? ", perhaps in part" : "");
 }
 
-std::string UpgradeReply(std::string_view command, uint64_t gid) {
-  return fmt::format("-ERR {}\r\n", NotYetText(command, gid));
-}
-
 std::string UpgradeReply(const redis::Command& command, uint32_t level, uint64_t gid) {
-  const bool is_condition = &command == &redis::kKdbIf;
-  const bool form = is_condition || (command.level <= level && command.form_level() > level);
-  // Only a finalization raises a group beyond this level.
-  const bool awaits_finalization = level >= shard::kRelease08.groups;
-  return fmt::format("-ERR {}{}{}\r\n", form ? "this form of " : "",
-                     NotYetText(is_condition ? "exec" : command.name, gid),
-                     awaits_finalization ? "; run kdbctl upgrade finalize" : "");
+  return fmt::format(
+      "-ERR {}'{}' is not available yet: the upgrade of shard group {} is not finished; run kdbctl "
+      "upgrade finalize\r\n",
+      command.level <= level ? "this form of " : "", command.name, gid);
 }
 
 std::string LongKeyReply(size_t bytes, size_t limit) {

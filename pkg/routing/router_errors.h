@@ -19,6 +19,8 @@ namespace kdb::routing {
 std::string Whereabouts(const ShardOp& op, uint64_t gid);
 
 std::string TimeoutText(Awaited awaited, std::string_view where, Clock::Duration deadline);
+// The op has waited in vain for a group below the floor. It names the upgrade step.
+std::string BelowFloorText(uint64_t gid, uint32_t level);
 // The group was there, but the command came to it after its deadline.
 std::string LateText(std::string_view where, uint64_t gid, Clock::Duration deadline);
 // Sent, and no answer came.
@@ -38,9 +40,7 @@ std::string RetiredReply(uint64_t gid);
 std::string RescueReply(uint64_t gid);
 // The group was abandoned while it had the command, or a part of its round.
 std::string AbandonedText(uint64_t gid, bool in_round);
-// The group's apply level is below the command's.
-std::string UpgradeReply(std::string_view command, uint64_t gid);
-// The same, or that `level` knows the command, but not one of its options.
+// The group's `level` lacks the command, or one of its options.
 std::string UpgradeReply(const redis::Command& command, uint32_t level, uint64_t gid);
 std::string LongKeyReply(size_t bytes, size_t limit);
 std::string LongTransactionReply(size_t bytes, size_t limit);

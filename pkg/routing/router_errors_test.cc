@@ -3,7 +3,6 @@
 
 #include <gtest/gtest.h>
 
-#include "pkg/base/apply_levels.h"
 #include "pkg/routing/router_fixture_test.h"
 #include "pkg/shard/feature_versions.h"
 
@@ -48,19 +47,12 @@ TEST(RouterErrors, Others) {
   EXPECT_EQ(PartlyText("TIMEOUT why"),
             "UNKNOWN part of the command was executed, another part was not (TIMEOUT why)");
   EXPECT_EQ(NotForShardsReply("ping"), "-ERR 'ping' does not run on shards\r\n");
-  EXPECT_EQ(UpgradeReply("getex", 2),
-            "-ERR 'getex' is not available yet: the upgrade of shard group 2 is not finished\r\n");
-  EXPECT_TRUE(UpgradeReply("kdb.watch", 2).starts_with("-ERR 'watch' is not available yet"));
-  EXPECT_TRUE(UpgradeReply("kdb.setstreamrule", 2)
-                  .starts_with("-ERR 'notify-keyspace-stream' is not available yet"));
-  EXPECT_TRUE(UpgradeReply("kdb.setidmp", 2).starts_with("-ERR 'stream-idmp-*' is not available"));
   redis::Command later{};
   later.name = "later";
   later.level = shard::kFinalized.groups;
-  for (const uint32_t level : {shard::kRelease08.groups, shard::kRelease09.groups}) {
-    EXPECT_TRUE(UpgradeReply(later, level, 2)
-                    .ends_with("is not finished; run kdbctl upgrade finalize\r\n"));
-  }
+  EXPECT_EQ(UpgradeReply(later, shard::kFloor.groups, 2),
+            "-ERR 'later' is not available yet: the upgrade of shard group 2 is not finished; run "
+            "kdbctl upgrade finalize\r\n");
   EXPECT_EQ(LongTransactionReply(50, 40),
             "-ERR a transaction of 50 bytes exceeds the limit of 40 bytes; nothing was executed. "
             "Send fewer commands at once\r\n");
@@ -104,7 +96,6 @@ TEST_F(RouterErrorTexts, TheOwnerRefusesTheSlot) {
 
 TEST_F(RouterErrorTexts, AThrottledWriteMayWaitForItsLimit) {
   ScriptedLink& link = Ready();
-  link.handler.OnApplyLevel(kLimitLevel);
   Send("set " + KeyIn(512, 1023) + " 1", other_);
   Settle();
   std::string reply;

@@ -11,8 +11,9 @@ class RouterGuards : public RouterFixture {
 
   void SetUp() override { Make({.max_reply_bytes = kMostReplyBytes}, links_); }
 
-  // Ends the link, and returns the next one.
+  // Ends the link, and returns the next one. Its member has said nothing yet.
   ScriptedLink& Break(const absl::Status& why = absl::UnavailableError("reset")) {
+    links_.level = 0;
     links_.Of(1)->handler.OnBroken(why);
     loop_.RunUntil([this] { return links_.Of(1) != nullptr; }, std::chrono::seconds(1));
     Settle();
@@ -27,7 +28,7 @@ TEST_F(RouterGuards, AReadIsNotSentToAThirdServerAfterTwoHaveDied) {
   Settle();
   ScriptedLink& second = Break();
   EXPECT_EQ(Commands(second.reads.at(0).second), (Replies{"mget a", "get d"}));
-  second.handler.OnApplyLevel(1);
+  second.handler.OnApplyLevel(shard::kFinalized.groups);
   ScriptedLink& third = Break();
   EXPECT_EQ(TakeReplies(), Replies{"mget a b c: " + Flat(SuspectReadReply(1))});
   EXPECT_EQ(Commands(third.reads.at(0).second), Replies{"get d"});
@@ -40,7 +41,7 @@ TEST_F(RouterGuards, MembersThatAreDownOrSilentDoNotCountAgainstARead) {
   Send("mget a b c");
   Settle();
   Break();
-  Break().handler.OnApplyLevel(1);
+  Break().handler.OnApplyLevel(shard::kFinalized.groups);
   Break(absl::DeadlineExceededError("no answer")).ReadExecuted(0, {TextResult(":1\r\n")});
   EXPECT_EQ(TakeReplies(), Replies{"mget a b c: :1"});
 }

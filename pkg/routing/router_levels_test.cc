@@ -1,121 +1,209 @@
-// What a shard group does not know before its upgrade is finished.
+// What a router sends to a shard group below the floor, and to one whose upgrade is not finalized.
 #include <gmock/gmock.h>
 
 #include "pkg/routing/router_fixture_test.h"
+#include "pkg/shard/feature_versions.h"
 
 namespace kdb::routing {
 namespace {
 
 using ::testing::ElementsAre;
+using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using ::testing::StartsWith;
 
-constexpr redis::Command kNewWrite{.name = "bitop",
-                                   .arity = -2,
-                                   .flags = redis::kWrite,
-                                   .first_key = 1,
-                                   .last_key = 1,
-                                   .key_step = 1,
-                                   .route = redis::Route::kSingle,
-                                   .level = 1};
-constexpr redis::Command kNewRead{.name = "getbit",
-                                  .arity = -2,
-                                  .flags = redis::kReadonly,
-                                  .first_key = 1,
-                                  .last_key = 1,
-                                  .key_step = 1,
-                                  .route = redis::Route::kSingle,
-                                  .level = 1};
+constexpr uint32_t kBelowFloor = shard::kFloor.groups - 1;
 
-class RouterLevels : public RouterFixture {
+class RouterFloor : public RouterFixture {
  protected:
-  // One group at level 0.
-  ScriptedLink& ReadyAt0() {
+  static constexpr auto kDeadline = 3000 * kMs;
+
+  void SetUp() override {
+    links_.level = 0;
+    Make({.deadline = kDeadline}, links_);
     router_->SetCatalog(TableOf(1, {{1, 0, 1023}}));
-    Send("set warm up", warm_);
-    Settle();
-    ScriptedLink& link = *links_.Of(1);
-    link.Opened(7, /*apply_level=*/0);
-    Settle();
-    link.Executed(0);
-    Settle();
-    TakeReplies();
-    link.writes.clear();
-    return link;
   }
-  using RouterFixture::Send;
-  void Send(const redis::Command& command) {
-    router_->Submit(command, {command.name, "a"}, resp::Version::kResp2, client_,
-                    [this](const std::string& reply) { replies_.push_back(Flat(reply)); });
+  ScriptedLink& link() { return *links_.Of(1); }
+  // A leader of this level answers the router's questions for a while. It must get no op.
+  void LeadFor(uint32_t level, std::chrono::milliseconds span) {
+    Settle();
+    if (level != 0) link().handler.OnApplyLevel(level);
+    for (auto passed = 0 * kMs; passed < span; passed += 10 * kMs) {
+      if (!link().reads.empty()) {
+        EXPECT_THAT(Commands(link().reads.at(0).second), IsEmpty());
+        link().ReadExecuted(0, {});
+        link().reads.erase(link().reads.begin());
+      }
+      RunFor(10 * kMs);
+    }
+    EXPECT_THAT(link().writes, IsEmpty());
+  }
+  static std::string Timeout() {
+    return "-TIMEOUT " + std::string(shard::CheckFloor(1, kBelowFloor).message()) +
+           "; nothing was executed";
   }
 };
 
-TEST_F(RouterLevels, ALaterWriteIsRefusedUntilTheGroupHasItsLevel) {
-  ScriptedLink& link = ReadyAt0();
-  Send(kNewWrite);
+TEST_F(RouterFloor, AReadWaitsForTheLevelAndOpensNoSession) {
+  Send("get a");
+  Settle();
+  ASSERT_EQ(link().reads.size(), 1U);
+  EXPECT_THAT(Commands(link().reads[0].second), IsEmpty());
+  link().handler.OnApplyLevel(shard::kFloor.groups);
+  Settle();
+  EXPECT_THAT(Commands(link().reads.at(1).second), ElementsAre("get a"));
+  link().ReadExecuted(0, {});
+  link().ReadExecuted(1, {TextResult(":1\r\n")});
+  RunFor(kDeadline);
+  EXPECT_THAT(TakeReplies(), ElementsAre("get a: :1"));
+  EXPECT_THAT(link().opens, IsEmpty());
+  EXPECT_EQ(link().reads.size(), 2U);
+}
+
+TEST_F(RouterFloor, AWriteLearnsTheLevelWithItsSession) {
   Send("set a 1");
   Settle();
-  EXPECT_THAT(TakeReplies(), ElementsAre("-ERR 'bitop' is not available yet: the upgrade of shard "
-                                         "group 1 is not finished"));
+  link().handler.OnApplyLevel(shard::kFloor.groups);
+  link().Opened(7);
+  Settle();
+  EXPECT_THAT(Commands(link().writes.at(0)), ElementsAre("set a"));
+  EXPECT_THAT(link().reads, IsEmpty());
+}
+
+// A full disk opens no session, and answers reads.
+TEST_F(RouterFloor, ARefusedSessionTellsTheLevelToo) {
+  Send("set a 1", warm_);
+  Send("get b");
+  Settle();
+  link().handler.OnApplyLevel(shard::kFloor.groups);
+  link().handler.OnSessionRefused(link().opens.back(), wire::BatchCode::kDiskFull, {});
+  Settle();
+  EXPECT_THAT(Commands(link().reads.at(0).second), ElementsAre("get b"));
+}
+
+TEST_F(RouterFloor, OpsTimeOutWithTheUpgradeStep) {
+  links_.level = kBelowFloor;
+  Send("set a 1");
+  Send("get a");
+  Send("dbsize", warm_);
+  LeadFor(kBelowFloor, kDeadline - 100 * kMs);
+  EXPECT_THAT(TakeReplies(), IsEmpty());
+  EXPECT_FALSE(router_->ViewOf(1).has_leader);
+  LeadFor(kBelowFloor, 200 * kMs);
+  EXPECT_THAT(TakeReplies(),
+              ElementsAre("set a 1: " + Timeout(), "get a: " + Timeout(), "dbsize: " + Timeout()));
+  EXPECT_THAT(link().opens, IsEmpty());
+  EXPECT_TRUE(router_->idle());
+}
+
+TEST_F(RouterFloor, ALeaderThatTellsNoLevelIsBelowTheFloor) {
+  Send("get a");
+  LeadFor(0, kDeadline + 100 * kMs);
+  EXPECT_THAT(TakeReplies(), ElementsAre("get a: " + Timeout()));
+}
+
+TEST_F(RouterFloor, WaitingOpsGoAsSoonAsTheSameLinkTellsTheFloor) {
+  Send("set a 1");
+  Send("get b", warm_);
+  Settle();
+  link().handler.OnApplyLevel(kBelowFloor);
+  link().Opened(7);
+  LeadFor(kBelowFloor, 2000 * kMs);
+  link().handler.OnApplyLevel(shard::kFloor.groups);
+  Settle();
+  EXPECT_THAT(Commands(link().writes.at(0)), ElementsAre("set a"));
+  EXPECT_THAT(Commands(link().reads.back().second), ElementsAre("get b"));
+  EXPECT_EQ(links_.links.size(), 1U);
+}
+
+TEST_F(RouterFloor, AFollowerThatLagsDoesNotKeepTheRouterFromTheLeader) {
+  Send("set a 1");
+  Settle();
+  link().handler.OnApplyLevel(kBelowFloor);
+  link().handler.OnSessionRefused(link().opens.back(), wire::BatchCode::kNotLeader, "1b");
+  Settle();
+  link().ReadRefused(0, wire::BatchCode::kNotLeader, "1c");
+  Settle();
+  ASSERT_EQ(link().address, "1c");
+  link().handler.OnApplyLevel(shard::kFinalized.groups);
+  Settle();
+  link().Opened(7);
+  Settle();
+  EXPECT_THAT(Commands(link().writes.at(0)), ElementsAre("set a"));
+}
+
+TEST_F(RouterFloor, ALeaderBelowTheFloorThatFallsSilentIsLeft) {
+  Send("get a");
+  LeadFor(kBelowFloor, 100 * kMs);
+  links_.level = shard::kFloor.groups;
+  RunFor(1200 * kMs);
+  ASSERT_EQ(links_.links.size(), 2U);
+  EXPECT_THAT(Commands(link().reads.at(0).second), ElementsAre("get a"));
+}
+
+// New servers on old data need a quorum, and no upgrade step.
+TEST_F(RouterFloor, WithoutALeaderTheErrorNamesNoStep) {
+  links_.level = kBelowFloor;
+  Send("get a");
+  RunFor(kDeadline + 100 * kMs);
+  EXPECT_THAT(TakeReplies(), ElementsAre(HasSubstr("-TIMEOUT no leader for slot")));
+}
+
+// These rows belong to the level that only a finalization brings.
+class RouterLevels : public RouterFixture {
+ protected:
+  RouterLevels() {
+    links_.level = shard::kFloor.groups;
+    write_.level = read_.level = shard::kFinalized.groups;
+    with_option_.newer_form = {shard::kFinalized.groups,
+                               [](auto args) { return args.back() == "later"; }};
+  }
+  using RouterFixture::Send;
+  void Send(const redis::Command& command, std::string_view last) {
+    router_->Submit(command, {command.name, "a", last}, resp::Version::kResp2, client_,
+                    [this](const std::string& reply) { replies_.push_back(Flat(reply)); });
+  }
+
+  redis::Command write_ = *redis::FindCommand("incrby");
+  redis::Command read_ = *redis::FindCommand("getbit");
+  redis::Command with_option_ = *redis::FindCommand("append");
+};
+
+TEST_F(RouterLevels, ALaterWriteIsRefusedUntilTheGroupHasItsLevel) {
+  ScriptedLink& link = Ready();
+  Send(write_, "1");
+  Send("set a 1");
+  Settle();
+  EXPECT_THAT(TakeReplies(),
+              ElementsAre("-ERR 'incrby' is not available yet: the upgrade of shard group 1 is not "
+                          "finished; run kdbctl upgrade finalize"));
   EXPECT_THAT(Commands(link.writes.at(0)), ElementsAre("set a"));
   link.Executed(0);
-  link.handler.OnApplyLevel(1);
-  Send(kNewWrite);
+  link.handler.OnApplyLevel(shard::kFinalized.groups);
+  Send(write_, "1");
   Settle();
-  EXPECT_THAT(Commands(link.writes.at(1)), ElementsAre("bitop a"));
+  EXPECT_THAT(Commands(link.writes.at(1)), ElementsAre("incrby a"));
 }
 
 TEST_F(RouterLevels, SoIsALaterOptionOfAnOlderCommand) {
-  ScriptedLink& link = ReadyAt0();
-  link.handler.OnApplyLevel(kHoldLevel - 1);
-  Send("bitop diff a a a");
-  Send("bitop and a a a");
+  ScriptedLink& link = Ready();
+  Send(with_option_, "later");
+  Send(with_option_, "plain");
   Settle();
   EXPECT_THAT(TakeReplies(),
-              ElementsAre("bitop diff a a a: -ERR this form of 'bitop' is not available "
-                          "yet: the upgrade of shard group 1 is not finished"));
-  EXPECT_THAT(Commands(link.writes.at(0)), ElementsAre("bitop and"));
+              ElementsAre(StartsWith("-ERR this form of 'append' is not available")));
+  EXPECT_THAT(Commands(link.writes.at(0)), ElementsAre("append a"));
   link.Executed(0);
-  link.handler.OnApplyLevel(kHoldLevel);
-  Send("bitop diff a a a");
+  link.handler.OnApplyLevel(shard::kFinalized.groups);
+  Send(with_option_, "later");
   Settle();
-  EXPECT_THAT(Commands(link.writes.at(1)), ElementsAre("bitop diff"));
-}
-
-TEST_F(RouterLevels, ARestrictedUsersScriptNeedsAGroupThatChecksIt) {
-  ScriptedLink& link = ReadyAt0();
-  ClientMode mode(resp::Version::kResp2);
-  const ScriptUser user = std::make_shared<const std::string>("app +get");
-  mode.user = &user;
-  auto submit = [&](std::string_view name) {
-    router_->Submit(*redis::FindCommand(name), {name, "return 1", "0"}, mode, client_,
-                    [this](const std::string& reply) { replies_.push_back(Flat(reply)); });
-    Settle();
-  };
-  link.handler.OnApplyLevel(kUserLevel - 1);
-  submit("eval");
-  submit("eval_ro");
-  EXPECT_THAT(TakeReplies(), ElementsAre(StartsWith("-ERR 'eval' is not available yet"),
-                                         StartsWith("-ERR 'eval_ro' is not available yet")));
-  link.handler.OnApplyLevel(kUserLevel);
-  submit("eval");
-  EXPECT_EQ(wire::DecodeBatch(link.writes.at(0))->ops.at(0).user, "app +get");
-}
-
-// The first command of a proxy: the level is not known before there is a session.
-TEST_F(RouterLevels, ALaterWriteWaitsForTheSession) {
-  router_->SetCatalog(TableOf(1, {{1, 0, 1023}}));
-  Send(kNewWrite);
-  Settle();
-  links_.Of(1)->Opened(7);
-  Settle();
-  EXPECT_THAT(Commands(links_.Of(1)->writes.at(0)), ElementsAre("bitop a"));
+  EXPECT_THAT(Commands(link.writes.at(1)), ElementsAre("append a"));
 }
 
 TEST_F(RouterLevels, ALaterReadIsRefusedAndDoesNotRideTheLog) {
-  ScriptedLink& link = ReadyAt0();
+  ScriptedLink& link = Ready();
   Send("set a 1");
-  Send(kNewRead);
+  Send(read_, "1");
   Send("get a");
   Settle();
   EXPECT_THAT(Commands(link.writes.at(0)), ElementsAre("set a"));
@@ -125,67 +213,23 @@ TEST_F(RouterLevels, ALaterReadIsRefusedAndDoesNotRideTheLog) {
   ASSERT_EQ(link.reads.size(), 1u);
   EXPECT_THAT(Commands(link.reads[0].second), ElementsAre("get a"));
   link.ReadExecuted(0, {TextResult("$1\r\n1\r\n")});
-  EXPECT_THAT(TakeReplies(),
-              ElementsAre("set a 1: +OK",
-                          "-ERR 'getbit' is not available yet: the upgrade of shard group 1 is not "
-                          "finished",
-                          "get a: $1 1"));
+  EXPECT_THAT(
+      TakeReplies(),
+      ElementsAre("set a 1: +OK", StartsWith("-ERR 'getbit' is not available"), "get a: $1 1"));
 }
 
-// A proxy whose clients only read has no session.
-TEST_F(RouterLevels, ALaterReadWaitsForTheLevel) {
-  router_->SetCatalog(TableOf(1, {{1, 0, 1023}}));
-  Send("get a");
-  Settle();
-  ScriptedLink& link = *links_.Of(1);
-  link.ReadExecuted(0, {TextResult("$-1\r\n")});
-  EXPECT_THAT(link.opens, IsEmpty()) << "others do not need it";
-  Send(kNewRead);
-  Settle();
-  EXPECT_EQ(link.opens.size(), 1u);
-  EXPECT_EQ(link.reads.size(), 1u);
-  link.handler.OnApplyLevel(1);
-  Settle();
-  ASSERT_EQ(link.reads.size(), 2u);
-  EXPECT_THAT(Commands(link.reads[1].second), ElementsAre("getbit a"));
-}
-
-TEST_F(RouterLevels, AGroupThatTellsNoLevelHasNone) {
-  router_->SetCatalog(TableOf(1, {{1, 0, 1023}}));
-  Send(kNewRead);
-  Settle();
-  links_.Of(1)->Opened(7, /*apply_level=*/0);
-  Settle();
-  EXPECT_THAT(TakeReplies(), ElementsAre(StartsWith("-ERR 'getbit' is not available yet")));
-}
-
-// A full disk opens no session, and answers reads.
-TEST_F(RouterLevels, ARefusedSessionTellsTheLevelToo) {
-  router_->SetCatalog(TableOf(1, {{1, 0, 1023}}));
-  Send(kNewRead);
-  Settle();
-  ScriptedLink& link = *links_.Of(1);
-  link.handler.OnApplyLevel(1);
-  link.handler.OnSessionRefused(link.opens.back(), wire::BatchCode::kDiskFull, {});
-  Settle();
-  EXPECT_EQ(link.reads.size(), 1u);
-}
-
-TEST_F(RouterLevels, TransactionsBelongToLevel1) {
-  ScriptedLink& link = ReadyAt0();
-  auto exec = [this](std::string_view name) {
+TEST_F(RouterLevels, ALaterCommandRefusesItsWholeTransaction) {
+  ScriptedLink& link = Ready();
+  for (const redis::Command* later : {&write_, &read_}) {
     std::vector<QueuedCommand> commands(1);
-    commands[0].command = redis::FindCommand(name);
-    for (std::string_view arg : {name, std::string_view("a")}) commands[0].args.Add(arg);
+    commands[0].command = later;
+    commands[0].args.Assign(std::vector<std::string_view>{later->name, "a", "1"});
     router_->SubmitTransaction(
         std::move(commands), {}, resp::Version::kResp2, client_,
         [this](const std::string& reply) { replies_.push_back(Flat(reply)); });
-  };
-  for (std::string_view name : {"incr", "get"}) {
-    exec(name);
     Settle();
-    EXPECT_THAT(TakeReplies(), ElementsAre("-ERR 'multi' is not available yet: the upgrade of "
-                                           "shard group 1 is not finished"));
+    EXPECT_THAT(TakeReplies(), ElementsAre(StartsWith("-ERR '" + std::string(later->name) +
+                                                      "' is not available")));
   }
   EXPECT_THAT(link.writes, IsEmpty());
   EXPECT_TRUE(router_->idle());

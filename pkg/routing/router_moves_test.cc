@@ -78,7 +78,6 @@ TEST_F(RouterMoves, AGroupThatHasAnsweredIsAskedOnlyForTheSlotsThatItGot) {
   EXPECT_THAT(TakeReplies(), ElementsAre("dbsize: :123"));
 }
 
-// A group of an earlier release would count all of its keys for each part.
 TEST_F(RouterMoves, AGroupGetsOnePartAlsoWhileOneOfItsSlotsIsClosed) {
   ScriptedLink& link = Ready();
   Send("set " + a_ + " 1", other_);

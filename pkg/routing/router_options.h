@@ -39,7 +39,7 @@ struct ClientMode {
   uint8_t database;
   // Only for a command or a transaction with a script. It need not outlive the call that gets it.
   const ScriptUser* user = nullptr;
-  uint64_t writer = 0;  // wire::Op::writer; groups below kParityLevel do not get it
+  uint64_t writer = 0;  // wire::Op::writer
 };
 
 }  // namespace kdb::routing

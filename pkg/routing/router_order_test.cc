@@ -34,7 +34,6 @@ TEST_F(RouterOrder, TheListenersWriteComesDirectlyAfterAPushAndOnlyOnce) {
   router_.reset();
   Make(options, links_);
   ScriptedLink& link = Ready();
-  link.handler.OnApplyLevel(kOrderLevel);
   for (const char* line : {"get a", "lpush q x", "lpop q"}) Send(line);
   Settle();
   EXPECT_EQ(pushes, 0) << "the push waits for the read";
@@ -50,7 +49,6 @@ TEST_F(RouterOrder, TheListenersWriteComesDirectlyAfterAPushAndOnlyOnce) {
 
 TEST_F(RouterOrder, AThrottledScriptHoldsUpOnlyItsSlotAndItsClient) {
   ScriptedLink& link = Ready();
-  link.handler.OnApplyLevel(kThrottleLevel);
   Send("eval return 1 a");
   Send("set b 1");
   Settle();
@@ -72,7 +70,6 @@ TEST_F(RouterOrder, AThrottledScriptHoldsUpOnlyItsSlotAndItsClient) {
 
 TEST_F(RouterOrder, AScriptThatFollowsAThrottledOneHoldsUpNoOtherClient) {
   ScriptedLink& link = Ready();
-  link.handler.OnApplyLevel(kThrottleLevel);
   Send("eval return 1 a");
   Send("eval return 1 a");
   Send("set b 1");
@@ -89,22 +86,6 @@ TEST_F(RouterOrder, AScriptThatFollowsAThrottledOneHoldsUpNoOtherClient) {
   link.Executed(1);
   RunFor(20 * kMs);
   EXPECT_THAT(Commands(link.writes.at(2)), ElementsAre("eval return", "eval return", "set b"));
-}
-
-TEST_F(RouterOrder, AnAnswerIsJudgedByItsBatchsVersionAlthoughTheLevelHasRisen) {
-  ScriptedLink& link = Ready();
-  link.handler.OnApplyLevel(kOrderLevel);
-  Send("set a 1");
-  Send("eval return 1 a");
-  Settle();
-  link.handler.OnApplyLevel(kThrottleLevel);
-  const wire::Result frozen = CodeResult(wire::ResultCode::kFrozen);
-  link.Executed(0, {frozen, frozen});
-  ClientHandle other;
-  Send("set c 1", other);
-  Settle();
-  EXPECT_THAT(Commands(link.writes.at(1)), ElementsAre("set c"));
-  EXPECT_TRUE(wire::DecodeBatch(link.writes[1])->ops.at(0).resume) << "all slots are blocked";
 }
 
 TEST_F(RouterOrder, AReadOnlyScriptWaitsForItsClientsWrite) {

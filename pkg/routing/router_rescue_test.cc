@@ -35,7 +35,7 @@ class RouterRescue : public RouterFixture {
   }
   ScriptedLink& Open(uint64_t gid) {
     Settle();
-    links_.Of(gid)->Opened(gid, kLoanLevel);
+    links_.Of(gid)->Opened(gid);
     Settle();
     return *links_.Of(gid);
   }

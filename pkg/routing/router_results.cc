@@ -265,9 +265,9 @@ void Router::EndRound(ShardOp& op, uint64_t home, const wire::Result& result) {
 
 // An op that can do without a round never fails for a round's limits.
 void Router::FailRound(ShardOp& op, Reply reply) {
-  const bool past_limit = reply.kind == ReplyKind::kTooLarge || reply.kind == ReplyKind::kNoRound;
-  const bool goes_direct = op.crossing == Crossing::kBurst ? reply.kind != ReplyKind::kUnknown
-                                                           : op.splits() && past_limit;
+  const bool goes_direct = op.crossing == Crossing::kBurst
+                               ? reply.kind != ReplyKind::kUnknown
+                               : op.splits() && reply.kind == ReplyKind::kTooLarge;
   if (reply.kind == ReplyKind::kUnknown && !op.changes_keys()) {
     reply = Reply::Error(ReplyKind::kTimeout, kLostReadText);
   }

@@ -336,7 +336,6 @@ TEST_F(RouterSession, APutBackThatMayBeInALogWaitsForItsOutcome) {
   router_->Submit(redis::kKdbUnpop, {"kdb.unpop", "0", "-1", "lpush", "q", "job"},
                   resp::Version::kResp2, client_,
                   [&kinds](const Reply& reply) { kinds.push_back(reply.kind); });
-  link.handler.OnApplyLevel(kWaiterLevel);
   Settle();
   ASSERT_EQ(link.writes.size(), 1u);
   link.handler.OnBroken(absl::UnavailableError("gone"));

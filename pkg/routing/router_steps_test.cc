@@ -17,7 +17,6 @@ class RouterSteps : public RouterFixture {
   void SetUp() override {
     Make({.deadline = 500 * kMs}, links_);
     link_ = &Ready();
-    link_->handler.OnApplyLevel(kStepLevel);
   }
   // Answers the newest batch.
   void Answer(std::vector<wire::Result> results = {}) {
@@ -145,15 +144,6 @@ TEST_F(RouterSteps, AListenerGetsTheKeysOfAScriptBeforeItsReply) {
   const std::string report = redis::EncodeScriptKeys({.read = read});
   Answer({{.reply = ":1\r\n", .script_keys = report}});
   EXPECT_THAT(TakeReplies(), ElementsAre("set a 1: +OK", "undeclared", "eval text 1 a: :1"));
-}
-
-TEST_F(RouterFixture, AGroupBelowTheLevelOfStepsGetsNoBatchOfVersionThree) {
-  ScriptedLink& link = Ready();
-  link.handler.OnApplyLevel(kStepLevel - 1);
-  client_.ReportScriptKeys([](const redis::ScriptKeys& /*keys*/) {});
-  Send("eval text 1 a");
-  Settle();
-  EXPECT_EQ(wire::LevelOfBatch(link.writes.back()), kFirstLevel);
 }
 
 }  // namespace

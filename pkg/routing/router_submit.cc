@@ -12,16 +12,10 @@ namespace kdb::routing {
 namespace {
 
 // The router treats a transaction as one of these commands.
-constexpr redis::Command kReads{.name = "multi",
-                                .arity = 1,
-                                .flags = redis::kReadonly,
-                                .route = redis::Route::kSingle,
-                                .level = 1};
-constexpr redis::Command kWrites{.name = "multi",
-                                 .arity = 1,
-                                 .flags = redis::kWrite,
-                                 .route = redis::Route::kSingle,
-                                 .level = 1};
+constexpr redis::Command kReads{
+    .name = "multi", .arity = 1, .flags = redis::kReadonly, .route = redis::Route::kSingle};
+constexpr redis::Command kWrites{
+    .name = "multi", .arity = 1, .flags = redis::kWrite, .route = redis::Route::kSingle};
 
 bool AnyWrites(const std::vector<QueuedCommand>& commands) {
   return std::any_of(commands.begin(), commands.end(),

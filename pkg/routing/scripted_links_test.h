@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "pkg/routing/shard_link.h"
+#include "pkg/shard/feature_versions.h"
 #include "pkg/wire/batch.h"
 
 namespace kdb::routing {
@@ -51,10 +52,7 @@ class ScriptedLink final : public ShardLink {
   Traffic way;
   bool accepted = true;
 
-  void Opened(uint64_t session, uint32_t apply_level = 1) {
-    if (apply_level > 0) handler.OnApplyLevel(apply_level);
-    handler.OnSessionOpened(opens.back(), session, 1000);
-  }
+  void Opened(uint64_t session) { handler.OnSessionOpened(opens.back(), session, 1000); }
   // Answers the write batch `i` of this link; an empty `results`: one +OK each.
   void Executed(size_t i, std::vector<wire::Result> results = {}) {
     handler.OnWriteReply(Reply(writes[i], Head(i).session, Head(i).seq, std::move(results)));
@@ -112,6 +110,7 @@ class ScriptedLinks final : public ShardLinkFactory {
     auto link = std::make_unique<ScriptedLink>(gid, address, handler, open_);
     link->accepted = !dead.contains(address);
     links.push_back(link.get());
+    if (link->accepted && level != 0) handler.OnApplyLevel(level);
     return link;
   }
   bool IsOpen(ScriptedLink* link) const { return open_.contains(link); }
@@ -125,6 +124,8 @@ class ScriptedLinks final : public ShardLinkFactory {
 
   std::vector<ScriptedLink*> links;  // all ever; those not open are gone
   std::set<std::string> dead;        // addresses that accept no connection
+  // A new link tells this level at once, as one that was held in reserve does. 0: it tells none.
+  uint32_t level = shard::kFinalized.groups;
 
  private:
   std::set<ScriptedLink*> open_;

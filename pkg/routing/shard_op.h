@@ -156,7 +156,7 @@ enum class Reach : uint8_t {
 };
 
 // The router sends this with one slot to learn the slot's state, or to resume it. The reply does
-// not matter: it is a cheap command without keys that every release knows.
+// not matter: it is a cheap command without keys.
 inline constexpr redis::Command kSlotProbe{
     .name = "dbsize", .arity = 1, .flags = redis::kReadonly, .route = redis::Route::kSingle};
 
@@ -262,7 +262,7 @@ struct ShardOp : Ticket {
   bool walks() const {
     if (retried_read() && has_command(redis::IsEval)) return true;
     if (for_all_groups()) return !command->is(redis::kAboutScripts);
-    if (slots.empty()) return command->level < kLoanLevel;  // a round's fetch is short
+    if (slots.empty()) return command->is(redis::kProxiesOnly);  // a round's fetch is short
     return slots.size() == shard::kSlots || command->route == redis::Route::kScan;
   }
   bool has_command(bool (*is)(const redis::Command&)) const {

@@ -12,8 +12,7 @@ constexpr size_t kKeptArguments = 4096;  // room for more is freed after the op
 
 }  // namespace
 
-void OpEncoder::Add(const ShardOp& op, int64_t log_now_ms, Clock::Duration now, bool resume,
-                    uint32_t level) {
+void OpEncoder::Add(const ShardOp& op, int64_t log_now_ms, Clock::Duration now, bool resume) {
   using std::chrono::duration_cast;
   using std::chrono::milliseconds;
   scratch_.resp_version = op.resp_version;
@@ -21,17 +20,17 @@ void OpEncoder::Add(const ShardOp& op, int64_t log_now_ms, Clock::Duration now, 
   scratch_.resume = resume;
   const bool logged = IsInLog(op.place) || op.place == Place::kRound;
   const bool may_need_log = !logged && !op.writes() && op.has_command(redis::IsEval);
-  scratch_.may_defer = (logged || may_need_log) && level >= kBudgetLevel && !op.slots.empty();
+  scratch_.may_defer = (logged || may_need_log) && !op.slots.empty();
   scratch_.has_script_texts = logged && scratch_.may_defer && !op.script_texts.empty();
   scratch_.bounded_reply = op.rides();
   scratch_.cursor = op.cursor();
-  scratch_.writer = op.writer != 0 && level >= kParityLevel && op.writes() ? op.writer : 0;
+  scratch_.writer = op.writes() ? op.writer : 0;
   const bool wants_keys = op.client && op.client->script_keys != nullptr;
-  scratch_.reports_keys = level >= kStepLevel && wants_keys && op.has_command(redis::IsEval);
+  scratch_.reports_keys = wants_keys && op.has_command(redis::IsEval);
   scratch_.slots.assign(op.slots.begin(), op.slots.end());
-  scratch_.confined = level >= kOrderLevel && op.reach == Reach::kProven;
+  scratch_.confined = op.reach == Reach::kProven;
   scratch_.follows.clear();
-  if (logged && level >= kOrderLevel && !op.follows.empty()) {
+  if (logged && !op.follows.empty()) {
     scratch_.follows.assign(op.follows.begin(), op.follows.end());
   }
   if (KDB_MUTANT(all_groups_without_slots) && op.for_all_groups()) scratch_.slots.clear();
@@ -52,6 +51,11 @@ void OpEncoder::AddLift(shard::Slot slot) {
   lift.slots.push_back(slot);
   lift.commands.push_back({kSlotProbe.name});
   builder_.AddOp(lift);
+}
+
+std::string OpEncoder::Finish(wire::BatchHeader header) {
+  header.may_step = header.may_borrow = header.may_throttle = true;
+  return builder_.Finish(header);
 }
 
 void OpEncoder::AddCommands(const ShardOp& op) {

@@ -22,10 +22,9 @@ struct WriteBatch {
   uint64_t seq = 0;
   std::string bytes;  // empty: to be encoded before it is sent
   std::vector<OpPtr> ops;
-  bool outstanding = false;   // sent on the present link, not answered
-  uint32_t doubts = 0;        // sends that may have reached a log and whose fate is not known
-  bool resumes = false;       // it was encoded to resume a slot
-  bool may_throttle = false;  // as in its header; the level may rise before the answer
+  bool outstanding = false;  // sent on the present link, not answered
+  uint32_t doubts = 0;       // sends that may have reached a log and whose fate is not known
+  bool resumes = false;      // it was encoded to resume a slot
   // In `bytes`, one probe for each of these slots comes before `ops`, and resumes it.
   std::vector<shard::Slot> lifts;
 
@@ -47,12 +46,11 @@ struct WriteBatch {
 class OpEncoder {
  public:
   // With not_after in log time, which is `log_now_ms` at `now`; 0: unknown, no not_after.
-  // `level` is the group's apply level.
-  void Add(const ShardOp& op, int64_t log_now_ms, Clock::Duration now, bool resume, uint32_t level);
+  void Add(const ShardOp& op, int64_t log_now_ms, Clock::Duration now, bool resume);
   // A probe that resumes `slot`.
   void AddLift(shard::Slot slot);
-  // The batch of what was added since the last.
-  std::string Finish(const wire::BatchHeader& header) { return builder_.Finish(header); }
+  // The batch of what was added since the last. It sets the header's version.
+  std::string Finish(wire::BatchHeader header);
 
  private:
   void AddCommands(const ShardOp& op);

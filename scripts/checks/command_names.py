@@ -20,7 +20,6 @@ REMAINING = {
     "pkg/migrate/follow/ledger_sink.cc": 1,
     "pkg/migrate/follow/stream_reader.cc": 1,
     "pkg/proxy/hot_keys/key_probe.cc": 1,
-    "pkg/proxy/push/counted_zadd.cc": 1,
     "pkg/proxy/push/subscriber.cc": 1,
     "pkg/proxy/session/session.cc": 1,
     "pkg/proxy/session/session_diagnostics.cc": 3,

@@ -279,12 +279,10 @@ void Proxy::Flush(uint64_t gid, bool writes) {
 uint64_t Proxy::OwnerOf(shard::Slot slot) const { return GroupOf(slot); }
 
 void Proxy::Subscribe(const pubsub::Ticket& ticket, pubsub::Changes changes) {
-  if (!shape_.reports && changes->front().name == kReportsSignal) return;
   executor_->Post([this, ticket, changes] { feed_.Subscribe(ticket, changes); });
 }
 
 void Proxy::Submit(const pubsub::Ticket& ticket, uint64_t gid, pubsubpb::Request request) {
-  if (!shape_.reports) return;
   executor_->Post([this, ticket, gid, request] { feed_.Submit(ticket, gid, request); });
 }
 

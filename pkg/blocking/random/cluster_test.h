@@ -84,7 +84,6 @@ class Group final : private kv::MessageListener {
 
 struct ProxyShape {
   Duration distance = kNear;  // from the groups, one way
-  bool reports = true;        // false: it neither sends nor takes reports, like release 0.8.0
 };
 
 class Proxy final : private Shards, private pubsub::Uplink, private pubsub::BrokerLinks {

@@ -58,8 +58,7 @@ class ElementsRun {
 
   std::vector<ProxyShape> DrawProxies() {
     std::vector<ProxyShape> shapes(1 + random_.Uniform(3));
-    for (ProxyShape& shape : shapes)
-      shape = {random_.OneIn(3) ? milliseconds(5) : kNear, !random_.OneIn(6)};
+    for (ProxyShape& shape : shapes) shape.distance = random_.OneIn(3) ? milliseconds(5) : kNear;
     return shapes;
   }
   Proxy& ProxyOf(uint64_t id) { return cluster_.proxies[id % cluster_.proxies.size()]; }

@@ -151,7 +151,6 @@ TEST_F(NewerCommandsTest, EachChangeInvalidatesItsKeys) {
   shard_.set_outbox(nullptr);
 }
 
-// A proxy must call exactly those forms newer that a group below the level refuses.
 TEST_F(NewerCommandsTest, NewerFormsHaveTheirOldErrorsBelowTheLevel) {
   const std::string_view syntax = "ERR syntax error";
   const std::pair<std::string_view, std::string_view> forms[] = {
@@ -186,10 +185,6 @@ TEST_F(NewerCommandsTest, NewerFormsHaveTheirOldErrorsBelowTheLevel) {
   for (const auto& [line, old_error] : forms) {
     EXPECT_EQ(error_of(line, kHoldLevel - 1), old_error) << line;
     EXPECT_EQ(error_of(line, kHoldLevel), "") << line;
-    const std::vector<std::string_view> args = redis::Words(line);
-    const redis::Command& command = *redis::FindCommand(args[0]);
-    EXPECT_FALSE(redis::HasNewerForm(command, args, kHoldLevel)) << line;
-    EXPECT_EQ(redis::HasNewerForm(command, args, kHoldLevel - 1), !old_error.empty()) << line;
   }
 }
 

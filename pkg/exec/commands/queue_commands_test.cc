@@ -197,10 +197,6 @@ TEST_F(QueueCommandsTest, NewOptionsRunNothingBelowTheirLevel) {
   for (const std::string_view line :
        {"XADD s IDMP p a * f v", "XADD s ACKED IDMPAUTO p * f v", "XREAD MAXCOUNT 1 STREAMS s 0",
         "XREADGROUP GROUP g c CLAIM 0 STREAMS s >", "XREADGROUP GROUP g c MAXSIZE 9 STREAMS s >"}) {
-    const std::vector<std::string_view> args = redis::Words(line);
-    const redis::Command& command = *redis::FindCommand(args[0]);
-    EXPECT_TRUE(redis::HasNewerForm(command, args, kQueueLevel - 1)) << line;
-    EXPECT_FALSE(redis::HasNewerForm(command, args, kQueueLevel)) << line;
     EXPECT_THAT(shard_(line), ::testing::StartsWith("-ERR ")) << line;
   }
   EXPECT_EQ(shard_.rev(), rev);

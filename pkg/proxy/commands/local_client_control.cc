@@ -92,7 +92,7 @@ void ChangePause(LocalCall& call, ClientRequest request) {
     done(
         "-ERR not every proxy has confirmed this command, and only those that did are known to "
         "obey it; "
-        "a proxy is stalled or older than 0.10.0, or no shard group has a leader\r\n");
+        "a proxy is stalled, or no shard group has a leader\r\n");
   };
   call.proxy.cluster_clients.Run(call.client.id, std::move(request), std::move(reply));
 }

@@ -174,8 +174,6 @@ void WriteValues(const Values& values, resp::ReplyWriter& reply) {
 // Returns a setting's text. All groups have the same, but for one that was away when it was set.
 absl::StatusOr<std::string> SettingOf(const routing::GroupReplies& replies) {
   std::string letters;
-  // A group that is being upgraded has none.
-  if (replies.kind == routing::ReplyKind::kNeedsUpgrade) return letters;
   for (const std::string& bytes : replies.parts) {
     const std::optional<resp::Reply> reply = resp::ReadReply(bytes);
     if (bytes.starts_with('-') || !reply) {
@@ -188,9 +186,7 @@ absl::StatusOr<std::string> SettingOf(const routing::GroupReplies& replies) {
 
 bool IsOfIdmp(std::string_view name) { return name == kIdmpDuration || name == kIdmpMaxSize; }
 
-// The parameters exist once all groups have producers. A live migration relies on that.
 absl::StatusOr<std::string> IdmpOf(std::string_view name, const routing::GroupReplies& replies) {
-  if (replies.kind == routing::ReplyKind::kNeedsUpgrade) return absl::NotFoundError("");
   KDB_ASSIGN_OR_RETURN(const std::string text, SettingOf(replies));
   const rdb::ProducerLimits limits =
       redis::ParseProducerDefaults(text).value_or(rdb::ProducerLimits{});
@@ -218,7 +214,6 @@ struct PendingValues {
   size_t awaited;
 
   // A value that the groups cannot tell is left out. If no other is left, the reply is the error.
-  // NOT_FOUND is no error: the parameter does not exist.
   void Take(std::string_view name, const absl::StatusOr<std::string>& value) {
     const auto at = std::ranges::find(values, name, &Values::value_type::first);
     if (value.ok()) {
@@ -229,8 +224,7 @@ struct PendingValues {
     if (--awaited > 0) return;
     std::string out;
     resp::ReplyWriter reply(version, out);
-    const bool failed = values.empty() && !absl::IsNotFound(value.status());
-    failed ? reply.Error(redis::ErrorText(value.status())) : WriteValues(values, reply);
+    values.empty() ? reply.Error(redis::ErrorText(value.status())) : WriteValues(values, reply);
     done(std::move(out));
   }
 };

@@ -29,10 +29,6 @@ TEST_F(LocalConfigTest, ShardGroupsKeepWhichEventsArePublished) {
   EXPECT_EQ(Run({"config", "set", "notify-keyspace-events", "kea"}),
             "-ERR CONFIG SET failed (possibly related to argument 'notify-keyspace-events') - "
             "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.\r\n");
-  shard_replies_ = {routing::UpgradeReply("kdb.events", 1)};
-  EXPECT_EQ(Run({"config", "get", "notify-keyspace-events"}),
-            "*2\r\n$22\r\nnotify-keyspace-events\r\n$0\r\n\r\n")
-      << "it publishes none";
   shard_replies_ = {"-TIMEOUT no answer\r\n"};
   EXPECT_EQ(Run({"config", "get", "notify-keyspace-events"}), "-TIMEOUT no answer\r\n");
   EXPECT_EQ(Run({"config", "get", "notify*events", "port"}), "*2\r\n$4\r\nport\r\n$4\r\n6379\r\n");
@@ -48,8 +44,8 @@ TEST_F(LocalConfigTest, ShardGroupsKeepTheDefaultsOfProducers) {
   EXPECT_EQ(Run({"config", "get", "stream-idmp-*"}),
             "*4\r\n$20\r\nstream-idmp-duration\r\n$2\r\n60\r\n"
             "$19\r\nstream-idmp-maxsize\r\n$1\r\n7\r\n");
-  shard_replies_ = {routing::UpgradeReply("kdb.idmp", 1)};
-  EXPECT_EQ(Run({"config", "get", "stream-idmp-maxsize"}), "*0\r\n");
+  shard_replies_ = {"-TIMEOUT no answer\r\n"};
+  EXPECT_EQ(Run({"config", "get", "stream-idmp-maxsize"}), "-TIMEOUT no answer\r\n");
 }
 
 TEST_F(LocalConfigTest, SetRefusesInRedissWords) {

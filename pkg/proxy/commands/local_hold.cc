@@ -36,11 +36,35 @@ std::string HoldFailure(const absl::Status& error, bool changed_before) {
       text);
 }
 
-absl::StatusOr<HoldSummary> HoldsOfAllGroups(HoldReplies replies) {
-  if (replies.kind == routing::ReplyKind::kNeedsUpgrade) {
-    return absl::UnimplementedError(
-        "ERR expiry-hold is not available until the upgrade of all shard groups is finished");
-  }
+// Each group has begun at its own log time. With one start, a key is held in whichever group a
+// move or a round takes it to.
+void AlignHolds(const LocalCall::ShardsRunner& shards, int64_t start_ms, LocalCall::Done done) {
+  shards(redis::kKdbSetHold, {redis::kKdbSetHold.name, "from", std::to_string(start_ms)},
+         [done = std::move(done)](HoldReplies replies) mutable {
+           absl::StatusOr<HoldSummary> holds = SummarizeHolds(replies);
+           if (holds.ok() && holds->uneven) {
+             holds = absl::AbortedError("the expiry pause ended or changed during the command");
+           }
+           done(holds.ok() ? "+OK\r\n" : HoldFailure(holds.status(), /*changed_before=*/true));
+         });
+}
+
+// A hold may have ended since `before` was read, so this looks for a gap again.
+void ChangeHolds(const LocalCall::ShardsRunner& shards, int64_t seconds, const HoldSummary& before,
+                 LocalCall::Done done) {
+  shards(redis::kKdbSetHold, {redis::kKdbSetHold.name, "for", std::to_string(seconds)},
+         [shards, before, done = std::move(done)](HoldReplies replies) mutable {
+           const absl::StatusOr<HoldSummary> holds = SummarizeHolds(replies);
+           if (!holds.ok()) return done(HoldFailure(holds.status(), /*changed_before=*/false));
+           if (LosesHeldKeys(before, holds->start_ms)) return done(kHoldGapReply);
+           if (!holds->uneven) return done("+OK\r\n");
+           AlignHolds(shards, holds->start_ms, std::move(done));
+         });
+}
+
+}  // namespace
+
+absl::StatusOr<HoldSummary> SummarizeHolds(const routing::GroupReplies& replies) {
   HoldSummary summary;
   std::optional<int64_t> left_ms;
   for (const std::string& bytes : replies.parts) {
@@ -65,46 +89,13 @@ absl::StatusOr<HoldSummary> HoldsOfAllGroups(HoldReplies replies) {
   return summary;
 }
 
-// Each group has begun at its own log time. With one start, a key is held in whichever group a
-// move or a round takes it to.
-void AlignHolds(const LocalCall::ShardsRunner& shards, int64_t start_ms, LocalCall::Done done) {
-  shards(redis::kKdbSetHold, {redis::kKdbSetHold.name, "from", std::to_string(start_ms)},
-         [done = std::move(done)](HoldReplies replies) mutable {
-           absl::StatusOr<HoldSummary> holds = HoldsOfAllGroups(replies);
-           if (holds.ok() && holds->uneven) {
-             holds = absl::AbortedError("the expiry pause ended or changed during the command");
-           }
-           done(holds.ok() ? "+OK\r\n" : HoldFailure(holds.status(), /*changed_before=*/true));
-         });
-}
-
-// A hold may have ended since `before` was read, so this looks for a gap again.
-void ChangeHolds(const LocalCall::ShardsRunner& shards, int64_t seconds, const HoldSummary& before,
-                 LocalCall::Done done) {
-  shards(redis::kKdbSetHold, {redis::kKdbSetHold.name, "for", std::to_string(seconds)},
-         [shards, before, done = std::move(done)](HoldReplies replies) mutable {
-           const absl::StatusOr<HoldSummary> holds = HoldsOfAllGroups(replies);
-           if (!holds.ok()) return done(HoldFailure(holds.status(), /*changed_before=*/false));
-           if (LosesHeldKeys(before, holds->start_ms)) return done(kHoldGapReply);
-           if (!holds->uneven) return done("+OK\r\n");
-           AlignHolds(shards, holds->start_ms, std::move(done));
-         });
-}
-
-}  // namespace
-
-absl::StatusOr<HoldSummary> SummarizeHolds(const routing::GroupReplies& replies) {
-  absl::StatusOr<HoldSummary> holds = HoldsOfAllGroups(replies);
-  return absl::IsUnimplemented(holds.status()) ? HoldSummary() : holds;
-}
-
-// The first question keeps a hold from beginning while some group is down or being upgraded.
+// The first question keeps a hold from beginning while some group is down.
 void SetHold(const LocalCall::ShardsRunner& shards, int64_t seconds, int64_t now_ms,
              LocalCall::Done done) {
   if (seconds == 0) return ChangeHolds(shards, 0, {}, std::move(done));
   shards(redis::kKdbHold, {redis::kKdbHold.name},
          [shards, seconds, now_ms, done = std::move(done)](HoldReplies replies) mutable {
-           const absl::StatusOr<HoldSummary> holds = HoldsOfAllGroups(replies);
+           const absl::StatusOr<HoldSummary> holds = SummarizeHolds(replies);
            if (!holds.ok()) return done(HoldFailure(holds.status(), /*changed_before=*/false));
            const int64_t start_ms = holds->seconds == 0 ? now_ms : holds->start_ms;
            if (LosesHeldKeys(*holds, start_ms)) return done(kHoldGapReply);

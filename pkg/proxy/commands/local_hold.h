@@ -19,7 +19,6 @@ struct HoldSummary {
 };
 
 // Takes the replies to redis::kKdbHold. An error has the text of the reply that failed.
-// A group that is being upgraded has no hold.
 absl::StatusOr<HoldSummary> SummarizeHolds(const routing::GroupReplies& replies);
 
 // Holds expiry for `seconds` from now on, or releases it with 0. `done` gets the client's reply.

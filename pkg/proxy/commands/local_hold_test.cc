@@ -31,19 +31,16 @@ TEST_F(LocalHoldTest, AllGroupsGetTheLatestStart) {
   EXPECT_EQ(Told(), "kdb.sethold for 0");
 }
 
-TEST_F(LocalHoldTest, NoneBeginsWhileAGroupIsDownOrBeingUpgraded) {
-  step_replies_ = {{"-TIMEOUT no leader\r\n"}, {routing::UpgradeReply("kdb.hold", 2)}};
+TEST_F(LocalHoldTest, NoneBeginsWhileAGroupIsDown) {
+  step_replies_ = {{"-TIMEOUT no leader\r\n"}};
   EXPECT_EQ(Set("9"), "-TIMEOUT no leader\r\n");
-  EXPECT_THAT(Set("9"), ::testing::StartsWith("-ERR expiry-hold is not available until"));
-  EXPECT_EQ(Told(), "kdb.hold kdb.hold");
+  EXPECT_EQ(Told(), "kdb.hold");
 }
 
 TEST_F(LocalHoldTest, APartlyFailedChangeSaysSo) {
   const std::vector<std::string> uneven = {Held(7, 9000), Held(5, 9000)};
-  const std::string upgrade = routing::UpgradeReply("kdb.sethold", 2);
   const decltype(step_replies_) failures[] = {
       {{none_}, {"-" + routing::PartlyText("TIMEOUT no leader") + "\r\n"}},
-      {{none_}, {"-" + routing::PartlyText(upgrade.substr(1, upgrade.size() - 3)) + "\r\n"}},
       {{none_}, uneven, {"-TIMEOUT no leader\r\n"}},
       {{none_}, uneven, {Held(7, 1), none_}}};
   for (const auto& steps : failures) {
@@ -98,8 +95,6 @@ TEST_F(LocalHoldTest, ConfigGetAndInfoShowTheFirstEnd) {
   EXPECT_THAT(info(), ::testing::HasSubstr("expiry_hold_seconds:5\r\nexpiry_hold_uneven:0\r\n"));
   hold_replies_ = {Held(7, 9000), none_};
   EXPECT_THAT(info(), ::testing::HasSubstr("expiry_hold_seconds:0\r\nexpiry_hold_uneven:1\r\n"));
-  hold_replies_ = {routing::UpgradeReply("kdb.hold", 2)};
-  EXPECT_EQ(get(), "*2\r\n$11\r\nexpiry-hold\r\n$1\r\n0\r\n");
   hold_replies_ = {"-TIMEOUT no answer\r\n"};
   EXPECT_EQ(get(), "-TIMEOUT no answer\r\n");
   EXPECT_THAT(info(), ::testing::Not(::testing::HasSubstr("expiry_hold")));

@@ -316,7 +316,6 @@ std::string InfoSections(const ProxyContext& proxy, const UsageTotals& usage,
 std::optional<int64_t> SumOfExpired(const std::vector<std::string>& replies) {
   int64_t sum = 0;
   for (const std::string& bytes : replies) {
-    if (bytes.starts_with("-ERR wrong number of arguments")) continue;
     const std::optional<resp::Reply> reply = resp::ReadReply(bytes);
     if (!reply || !bytes.starts_with(':')) return std::nullopt;
     sum += reply->integer;

@@ -32,7 +32,6 @@ std::string InfoSections(const ProxyContext& proxy, const UsageTotals& usage,
                          const std::vector<std::string>& arguments, const ExpiredCounts& expired,
                          const std::optional<LimitSummary>& limit = LimitSummary());
 // Adds up the groups' replies to redis::kKdbExpired. Returns nothing if one of them is an error.
-// A group below kStepLevel counts no fields, and refuses the argument: that is 0.
 std::optional<int64_t> SumOfExpired(const std::vector<std::string>& replies);
 // "# Keyspace" from each group's reply to redis::kKdbKeyspace. avg_ttl is 0, Redis's "not known".
 std::string KeyspaceSection(const std::vector<std::string>& replies);

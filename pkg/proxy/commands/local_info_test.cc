@@ -6,7 +6,6 @@
 
 #include "absl/strings/str_split.h"
 #include "pkg/proxy/commands/local_fixture_test.h"
-#include "pkg/shard/feature_versions.h"
 
 namespace kdb::proxy {
 namespace {
@@ -90,17 +89,14 @@ TEST_F(LocalInfoTest, ExpiredKeysAreTheSumOfAllGroupsOrLeftOut) {
   EXPECT_THAT(Run({"info", "stats"}), Not(HasSubstr("expired_keys")));
 }
 
-TEST_F(LocalInfoTest, AGroupOfAnEarlierReleaseHasNoExpiredSubkeys) {
+TEST_F(LocalInfoTest, ExpiredSubkeysAreLeftOutIfAGroupDoesNotAnswer) {
   EXPECT_THAT(Run({"info", "stats"}), HasSubstr("\r\nexpired_subkeys:30\r\n"));
-  expired_field_replies_[0] = "-ERR wrong number of arguments for 'kdb.expired' command\r\n";
-  EXPECT_THAT(Run({"info", "stats"}), HasSubstr("\r\nexpired_subkeys:20\r\n"));
   expired_field_replies_ = {"-TIMEOUT no answer\r\n"};
   EXPECT_THAT(Run({"info", "stats"}), Not(HasSubstr("expired_subkeys")));
 }
 
 TEST_F(LocalInfoTest, TheLastSaveIsTheNewestBackup) {
   catalog::Catalog catalog;
-  catalog.set_apply_level(shard::kFinalized.meta);
   catalog::Backups& backups = *catalog.mutable_backups();
   backups.set_count(3);
   backups.set_ended_ms(1'600'000'000'999);

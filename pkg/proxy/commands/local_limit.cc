@@ -13,11 +13,6 @@ namespace {
 
 absl::StatusOr<LimitSummary> SummarizeLimit(const routing::GroupReplies& replies) {
   const std::string& bytes = replies.parts.at(0);
-  // Older servers have no limits.
-  if (replies.kind == routing::ReplyKind::kNeedsUpgrade ||
-      bytes.starts_with("-ERR unknown command")) {
-    return LimitSummary();
-  }
   if (bytes.starts_with('-')) return absl::UnavailableError(bytes.substr(1, bytes.find('\r') - 1));
   const std::optional<resp::Reply> reply = resp::ReadReply(bytes);
   if (!reply || reply->elements.size() < 4) {

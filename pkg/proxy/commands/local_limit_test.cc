@@ -69,10 +69,5 @@ TEST_F(LocalLimitTest, AnUnknownPolicyIsNotShown) {
   EXPECT_EQ(Run({"config", "get", "maxmemory-policy"}), limit_reply_);
 }
 
-TEST_F(LocalLimitTest, AnOlderGroupHasNoLimit) {
-  limit_reply_ = "-ERR unknown command 'kdb.limit'\r\n";
-  EXPECT_THAT(Run({"info", "memory"}), HasSubstr("policy:noeviction\r"));
-}
-
 }  // namespace
 }  // namespace kdb::proxy

@@ -13,7 +13,6 @@
 #include "pkg/proxy/commands/local_command.h"
 #include "pkg/redis/arguments.h"
 #include "pkg/redis/table/cluster_rows.h"
-#include "pkg/rpc/lacks_call.h"
 #include "pkg/shard/slot.h"
 
 namespace kdb::proxy {
@@ -64,10 +63,6 @@ absl::StatusOr<SlotStatsQuery> ParseSlotsOrder(redis::Arguments args) {
 // Returns them by the slots of Redis Cluster.
 absl::StatusOr<std::vector<SlotFigures>> FiguresOfSlots(
     const absl::StatusOr<metapb::ListWeightsReply>& weights) {
-  if (rpc::LacksCall(weights.status())) {
-    return redis::ClientError(
-        "ERR the meta servers run an older release, which has no slot statistics");
-  }
   if (!weights.ok()) {
     return redis::ClientError(fmt::format("ERR cannot get slot statistics from meta: {}",
                                           redis::ErrorText(weights.status())));
@@ -77,10 +72,9 @@ absl::StatusOr<std::vector<SlotFigures>> FiguresOfSlots(
     if (range.gid() == 0) continue;
     const auto stats = weights->slot_stats().find(range.gid());
     if (stats == weights->slot_stats().end()) {
-      return redis::ClientError(
-          fmt::format("ERR shard group {} has not reported its slots recently, or runs an older "
-                      "release; try again in a few seconds",
-                      range.gid()));
+      return redis::ClientError(fmt::format(
+          "ERR shard group {} has not reported its slots recently; try again in a few seconds",
+          range.gid()));
     }
     for (const metapb::SlotStats::Slot& row : stats->second.slots()) {
       if (row.slot() < range.first() || row.slot() > range.last() || row.slot() >= shard::kSlots)

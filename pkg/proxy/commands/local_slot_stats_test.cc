@@ -41,10 +41,6 @@ TEST_F(SlotStatsTest, GivesTheOwnersFiguresToTheFirstOfSixteenSlots) {
 TEST_F(SlotStatsTest, NamesTheCauseOfMissingFigures) {
   catalog_.weights->mutable_slot_stats()->erase(2);
   EXPECT_THAT(Ask("slotsrange 0 0"), HasSubstr("shard group 2 has not reported"));
-  catalog_.weights = absl::UnimplementedError("");
-  EXPECT_THAT(Ask("slotsrange 0 0"), HasSubstr("older release"));
-  catalog_.weights = absl::PermissionDeniedError("role proxy may not use this unknown method");
-  EXPECT_THAT(Ask("slotsrange 0 0"), HasSubstr("older release"));
   catalog_.weights = absl::UnavailableError("no leader");
   EXPECT_THAT(Ask("slotsrange 0 0"), HasSubstr("from meta: no leader"));
 }

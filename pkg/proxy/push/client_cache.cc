@@ -70,7 +70,8 @@ void ClientCache::Written::Add(std::string_view key) {
   all ? list.clear() : redis::AddToKeyList(list, key);
 }
 
-void ClientCache::AddPrefixes() {
+void ClientCache::OnOptionsChanged() {
+  if (options_.no_loop && writer_ == 0) writer_ = tracker_.NewWriter(member_);
   for (const std::string& prefix : options_.prefixes) tracker_.AddPrefix(member_, prefix);
 }
 
@@ -107,7 +108,7 @@ void ClientCache::OnRead(const redis::Command& command, Args args, uint64_t numb
   for (const int at : positions_) tracker_.NoteRead(member_, args[static_cast<size_t>(at)]);
 }
 
-// Declared keys are tracked from the start, because a group of an earlier release reports none.
+// Declared keys are tracked from the start, because the report may never come, as after -UNKNOWN.
 void ClientCache::OnScript(const redis::Command& command, Args args, uint64_t number) {
   if (TracksReads()) {
     OnRead(command, args, number);
@@ -129,7 +130,6 @@ void ClientCache::OnWrite(const redis::Command& command, Args args, uint64_t num
   if (options_.no_loop) {
     // A NOLOOP client may cache what it writes, so invalidations wait for the reply as for a read.
     if ((command.flags & redis::kBlocking) == 0) reads_end_ = number + 1;
-    if (!queued && writer_ == 0) SkipChange(command, args, number);
     return;
   }
   // A script under way may yet report that it has read the key.
@@ -173,8 +173,6 @@ void ClientCache::TrackScriptReads(const redis::ScriptKeys& keys) {
       Invalidate(invalidation.keys);
   }
 }
-
-void ClientCache::NoteChanged(uint64_t number) { skipped_.erase(number); }
 
 void ClientCache::OnReply(uint64_t number, std::string_view reply) {
   if (script_reads_.erase(number) > 0) tracker_.EndScript();

@@ -45,20 +45,13 @@ class ClientCache {
   ClientCache(const ClientCache&) = delete;
   ClientCache& operator=(const ClientCache&) = delete;
 
-  // Call it when the options have changed.
-  void AddPrefixes();
-  // The groups take writers from now on, so NOLOOP covers every write.
-  void NameWrites() {
-    if (writer_ == 0) writer_ = tracker_.NewWriter(member_);
-  }
+  void OnOptionsChanged();
   // For the client's next command (wire::Op::writer).
   uint64_t writer() const { return options_.no_loop ? writer_ : 0; }
   // Call it before the command starts. For a `queued` command, `number` is that of EXEC.
   void OnCommand(const redis::Command& command, Args args, uint64_t number, bool queued);
   // Takes a group's report, which comes before the reply of its script or transaction.
   void OnScriptKeys(const redis::ScriptKeys& keys);
-  // The write has changed its key, even if it replies 0. Call it before OnReply.
-  void NoteChanged(uint64_t number);
   void OnReply(uint64_t number, std::string_view reply);
   // The client has been given all replies before `first_pending`. Call it after each reply.
   void OnSent(uint64_t first_pending);
@@ -72,8 +65,7 @@ class ClientCache {
 
     bool operator==(const Held&) const = default;
   };
-  // A write whose change the tracker will withhold: to send it only once, or with NOLOOP while the
-  // groups take no writers.
+  // A write whose change the tracker will withhold, so that the client gets it only once.
   struct SkippedWrite {
     std::string key;
     bool replies_count;  // it has changed nothing if it replies 0

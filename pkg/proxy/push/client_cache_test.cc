@@ -22,9 +22,9 @@ class ClientCacheTest : public ::testing::Test, private pubsub::Uplink {
     Caching(Tracker& tracker, TrackingOptions with)
         : options(std::move(with)),
           cache_(
-              tracker, options, [this](std::string_view keys) { Note(keys); }, [](bool) {}) {
+              tracker, options, [this](std::string_view keys) { Note(keys); }, [] {}) {
       options.on = true;
-      cache_.AddPrefixes();
+      cache_.OnOptionsChanged();
     }
     void Start(std::string_view line) {
       const std::vector<std::string_view> args = redis::Words(line);
@@ -35,11 +35,7 @@ class ClientCacheTest : public ::testing::Test, private pubsub::Uplink {
       cache_.OnReply(first_, reply);
       cache_.OnSent(++first_);
     }
-    uint64_t Writer() {
-      cache_.NameWrites();
-      return cache_.writer();
-    }
-    void NoteChanged() { cache_.NoteChanged(first_); }
+    uint64_t Writer() const { return cache_.writer(); }
     // The group reports the keys of a script, which are separated by spaces.
     void Report(std::string_view read, std::string_view written = {}, bool incomplete = false) {
       std::string read_list, written_list;
@@ -295,19 +291,6 @@ TEST_F(ClientCacheTest, OnlyTheOptionBlockMakesAReadBlock) {
   EXPECT_EQ(client.Heard(), "[s]");
 }
 
-TEST_F(ClientCacheTest, NoLoopWithholdsOneChangeForEachWrite) {
-  Caching client(tracker_, {.no_loop = true}), other(tracker_, {});
-  client.Run("get a");
-  other.Run("get a");
-  client.Run("set a 1");
-  client.Run("set a 2");
-  Change({"a", "a"});
-  EXPECT_EQ(client.Heard(), "");
-  EXPECT_EQ(other.Heard(), "[a]");
-  Change({"a"});
-  EXPECT_EQ(client.Heard(), "[a]");
-}
-
 TEST_F(ClientCacheTest, NoLoopLosesNoChangeToAWriteThatChangedNothing) {
   Caching client(tracker_, {.broadcast = true, .no_loop = true, .prefixes = {""}});
   client.Start("set a 1 nx");
@@ -320,24 +303,11 @@ TEST_F(ClientCacheTest, NoLoopLosesNoChangeToAWriteThatChangedNothing) {
   EXPECT_EQ(client.Heard(), "[a]");
 }
 
-TEST_F(ClientCacheTest, NoLoopWithholdsANewScoreThoughZaddRepliesZero) {
-  Caching client(tracker_, {.no_loop = true});
-  client.Run("zcard z");
-  client.Start("zadd z 2 m");
-  client.NoteChanged();
-  client.Finish(":0\r\n");
-  Change({"z"});
-  EXPECT_EQ(client.Heard(), "");
-  client.Start("zadd z 2 m");
-  client.Finish(":0\r\n");
-  Change({"z"});
-  EXPECT_EQ(client.Heard(), "[z]") << "that was another client's change";
-}
-
 TEST_F(ClientCacheTest, WithNoLoopALaterChangeFollowsTheReplyOfTheOwnWrite) {
   Caching client(tracker_, {.broadcast = true, .no_loop = true, .prefixes = {""}});
   client.Start("set a 1");
-  Change({"a", "a"});
+  Change({"a"}, client.Writer());
+  Change({"a"});
   EXPECT_EQ(client.Heard(), "");
   client.Finish();
   EXPECT_EQ(client.Heard(), "[a]");

@@ -122,7 +122,6 @@ TEST_F(PubsubTest, InResp3APublisherHearsItselfBeforeTheReply) {
 class GapTest : public PubsubTest {
  protected:
   GapTest() {
-    shard_.apply_level = kStreamLevel;
     client_.Send("HELLO 3\r\nSUBSCRIBE a\r\nECHO ready\r\n");
     while (client_.ReadLine() != "ready") {
     }

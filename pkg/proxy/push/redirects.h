@@ -27,7 +27,7 @@ class Redirects final : public pubsub::Receiver {
  public:
   // `error` is an encoded reply, or empty if the client may be used.
   using Checked = std::function<void(std::string error)>;
-  // Proxies up to 0.9.0 answer a check only if the client is gone.
+  // If the other proxy has got a check and is silent for this long, the client counts as present.
   static constexpr std::chrono::milliseconds kCheckPatience{500};
 
   // Both references outlive it.

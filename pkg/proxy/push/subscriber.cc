@@ -7,7 +7,6 @@
 
 #include "pkg/base/check.h"
 #include "pkg/pubsub/limits.h"
-#include "pkg/routing/router_errors.h"
 
 namespace kdb::proxy {
 namespace {
@@ -219,26 +218,17 @@ bool Subscriber::Remove(pubsubpb::Kind kind, std::string_view name) {
 void Subscriber::Confirm(uint64_t number, std::string reply, std::vector<pubsub::Change> changes) {
   if (changes.empty()) return Reply(number, std::move(reply));
   HoldBehind(number);
-  auto shared = pubsub::Share(std::move(changes));
-  confirmations_.push_back({number, std::move(reply), shared});
-  index_.Announce(client_->id(), number, std::move(shared));
-}
-
-void Subscriber::TakeBack(const pubsub::Changes& changes) {
-  std::vector<pubsub::Change> back;
-  for (const pubsub::Change& change : *changes) {
-    if (Remove(change.kind, change.name)) back.push_back({change.kind, change.name, false});
-  }
-  if (back.empty()) return;
-  index_.Announce(0, 0, pubsub::Share(std::move(back)));
+  confirmations_.push_back({number, std::move(reply)});
+  index_.Announce(client_->id(), number, pubsub::Share(std::move(changes)));
 }
 
 void Subscriber::Clear() {
   std::vector<pubsub::Change> all;
   for (const auto& topics : topics_) {
-    for (const Topic* topic : topics) all.push_back({topic->kind, topic->name, true});
+    for (const Topic* topic : topics) all.push_back({topic->kind, topic->name, false});
   }
-  TakeBack(pubsub::Share(std::move(all)));
+  for (const pubsub::Change& change : all) Remove(change.kind, change.name);
+  if (!all.empty()) index_.Announce(0, 0, pubsub::Share(std::move(all)));
   held_.clear();
   held_bytes_ = 0;
 }
@@ -298,19 +288,14 @@ std::string Subscriber::QueryReply(const pubsubpb::Answer& answer) const {
 
 void Subscriber::OnOutcome(const pubsub::Outcome& outcome) {
   const uint64_t number = outcome.ticket.number;
-  const bool done = outcome.error.empty() && outcome.upgrading == 0;
+  const bool done = outcome.error.empty();
   if (!confirmations_.empty() && confirmations_.front().number == number) {
     Confirmation confirmation = std::move(confirmations_.front());
     confirmations_.pop_front();
-    const bool subscribes = confirmation.changes->front().more;
-    if (done || !subscribes) return Reply(number, std::move(confirmation.reply));
-    TakeBack(confirmation.changes);
+    return Reply(number, std::move(confirmation.reply));
   }
   // The group may stay down. Its next channel may belong to one that works.
   if (!done && newest_->run == &Subscriber::Publish) broker_.reset();
-  if (outcome.upgrading != 0) {
-    return Reply(number, routing::UpgradeReply(newest_->name, outcome.upgrading));
-  }
   if (!done) return ReplyError(number, outcome.error);
   if (outcome.answer != nullptr) return Reply(number, QueryReply(*outcome.answer));
   std::string reply;

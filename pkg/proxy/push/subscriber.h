@@ -104,7 +104,6 @@ class Subscriber {
   struct Confirmation {
     uint64_t number;
     std::string reply;
-    pubsub::Changes changes;
   };
   struct HeldMessages {
     uint64_t until;  // they go out when first_pending() has reached this
@@ -125,7 +124,6 @@ class Subscriber {
   // The error's text, or empty.
   std::string CheckNames(const Row& row, Args names) const;
   void Confirm(uint64_t number, std::string reply, std::vector<pubsub::Change> changes);
-  void TakeBack(const pubsub::Changes& changes);
   // False: it was not there.
   bool Remove(pubsubpb::Kind kind, std::string_view name);
   void Reply(uint64_t number, std::string reply);

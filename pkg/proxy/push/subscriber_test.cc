@@ -263,18 +263,6 @@ TEST_F(SubscriberTest, AClosedConnectionLeavesNothingBehind) {
   EXPECT_EQ(metrics_.subscriptions.Value(), 0);
 }
 
-TEST_F(SubscriberTest, AnErrorTakesTheSubscriptionBack) {
-  Connected c = Connect();
-  Run(c, {"subscribe", "a"});
-  Deliver({pubsub::Outcome{.ticket = cluster_.asked[0].ticket, .upgrading = 4}});
-  EXPECT_EQ(Take(c),
-            "-ERR 'subscribe' is not available yet: the upgrade of shard group 4 is not "
-            "finished\r\n");
-  EXPECT_FALSE(c.subscriber->subscribed());
-  ASSERT_EQ(cluster_.asked.size(), 2);
-  EXPECT_FALSE(cluster_.asked[1].changes->front().more);
-}
-
 TEST_F(SubscriberTest, ThereAreLimits) {
   Connected c = Connect();
   const std::string long_name(pubsub::kMaxNameBytes + 1, 'x');

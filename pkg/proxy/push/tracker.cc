@@ -161,7 +161,7 @@ void Tracker::Take(const pubsub::Happening& happening) {
   const auto client = clients_.find(outcome->ticket.client);
   if (client == clients_.end()) return;
   Joined joined = std::move(client->second.joined);  // it may make the member leave
-  joined(outcome->error.empty() && outcome->upgrading == 0);
+  joined();
 }
 
 void Tracker::OnChanged(const pubsubpb::Message& notice) {

@@ -40,8 +40,7 @@ class Tracker final : public pubsub::Receiver {
   using Member = uint64_t;
   // Takes a key list (pkg/redis/changed_keys.h). It must not call the tracker.
   using Invalidate = absl::AnyInvocable<void(std::string_view keys)>;
-  // `ok` is false if some leader cannot send changes.
-  using Joined = absl::AnyInvocable<void(bool ok)>;
+  using Joined = absl::AnyInvocable<void()>;
   // All references outlive the tracker.
   struct Parts {
     pubsub::Uplink& uplink;

@@ -14,7 +14,6 @@ class TrackingTest : public ProxyServerTest {
 
   // Returns when both proxies have found the leader, which would invalidate everything.
   TrackingTest() {
-    shard_.apply_level = kStreamLevel;
     Start();
     second_ = std::make_unique<ProxyServer>(options_, clock_, Random(2), second_metrics_,
                                             obs::NullLogger());
@@ -150,15 +149,6 @@ TEST_F(TrackingTest, AClientThatNeverReadsIsCutOff) {
     writer.Send("INFO clients\r\n");
   }
   EXPECT_GE(writes, pubsub::kMaxUnreadBytes / key.size());
-}
-
-TEST_F(ProxyServerTest, TrackingIsRefusedBesideAnEarlierRelease) {
-  shard_.apply_level = kCollectionLevel;
-  Start();
-  Client client(server_->port());
-  client.Send("CLIENT TRACKING ON\r\n");
-  EXPECT_THAT(client.ReadLine(), ::testing::HasSubstr("until all kv servers run a release"));
-  Expect(client, "CLIENT GETREDIR", ":-1\r\n");
 }
 
 }  // namespace

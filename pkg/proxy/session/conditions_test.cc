@@ -4,7 +4,6 @@
 
 #include <string>
 
-#include "pkg/base/apply_levels.h"
 #include "pkg/proxy/proxy_fixture_test.h"
 
 namespace kdb::proxy {
@@ -12,8 +11,6 @@ namespace {
 
 class ProxyConditionTest : public ProxyServerTest {
  protected:
-  ProxyConditionTest() { shard_.apply_level = kConditionLevel; }
-
   // Queues one command, and expects this reply to `exec`.
   void ExpectExec(Client& client, const std::string& queued, const std::string& exec,
                   const std::string& reply) {
@@ -50,14 +47,12 @@ TEST_F(ProxyConditionTest, AMalformedConditionDiscardsTheTransaction) {
   EXPECT_EQ(shard_.Value("a"), "");
 }
 
-TEST_F(ProxyConditionTest, NothingRunsBeforeTheFinalization) {
-  shard_.apply_level = kConditionLevel - 1;
+TEST_F(ProxyConditionTest, ConditionsNeedNoFinalization) {
+  shard_.apply_level = shard::kFloor.groups;
   Start();
   Client client(server_->port());
-  ExpectExec(client, "SET a 1", "EXEC NX a",
-             "-ERR this form of 'exec' is not available yet: the upgrade of shard group 1 is not "
-             "finished; run kdbctl upgrade finalize\r\n");
-  EXPECT_EQ(shard_.Value("a"), "");
+  ExpectExec(client, "SET a 1", "EXEC NX a", "*1\r\n+OK\r\n");
+  EXPECT_EQ(shard_.Value("a"), "1");
 }
 
 TEST_F(ProxyConditionTest, AUserMustReadTheKeysOfTheConditions) {

@@ -22,7 +22,6 @@ TEST(ReadForm, OnlyACallThatStoresNothingIsARead) {
 }
 
 TEST_F(ProxyServerTest, ASearchThatStoresNothingStaysOutOfTheLog) {
-  shard_.apply_level = kStreamLevel;
   Start();
   Client client(server_->port());
   Expect(client, "GEORADIUS k 1 2 3 km\r\nMULTI\r\nGEORADIUSBYMEMBER k m 3 km\r\nEXEC",

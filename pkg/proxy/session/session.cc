@@ -6,7 +6,6 @@
 
 #include "pkg/proxy/demotion.h"
 #include "pkg/proxy/io_thread.h"
-#include "pkg/proxy/push/counted_zadd.h"
 #include "pkg/proxy/scan_call.h"
 #include "pkg/proxy/session/read_form.h"
 #include "pkg/proxy/session/session_call.h"
@@ -335,15 +334,6 @@ void Session::RunRouted(const redis::Command& command, const resp::Args& args) {
                                      NoteScriptReply(reply);
                                      Complete(number, std::move(reply));
                                    });
-  }
-  if (info_.tracking.no_loop && tracking_.writer() == 0 && HidesNewScores(command, args)) {
-    auto counted = [this, number](std::string reply) {
-      ZaddOutcome outcome = OutcomeOfCountedZadd(std::move(reply));
-      if (outcome.changed) tracking_.NoteChanged(number);
-      Complete(number, std::move(outcome.reply));
-    };
-    return thread_.router().SubmitTransaction(CountedZadd(command, args, info_.database), {},
-                                              mode(), order_, counted);
   }
   auto done = [this, number](std::string reply) { Complete(number, std::move(reply)); };
   if (command.route == redis::Route::kScan) {

@@ -9,7 +9,7 @@
 
 namespace kdb::proxy {
 
-// The waiters can also pop key by key, which groups need until their upgrade is finished.
+// LMPOP and ZMPOP across groups go there too: the waiters put back what a client has left unread.
 bool Session::NeedsWaiters(const redis::Command& command, ArgSpan args) const {
   if (blocking::MayBlock(command, args)) return true;
   if (!redis::PopsKeysApart(command)) return false;

@@ -8,20 +8,11 @@
 #include "pkg/proxy/session/read_form.h"
 
 namespace kdb::proxy {
-namespace {
-
-constexpr char kTrackingNeedsUpgrade[] =
-    "-ERR CLIENT TRACKING is not available until all kv servers run a release that has it\r\n";
-
-}  // namespace
 
 void Tracking::Start(TrackingOptions options, std::weak_ptr<void> owner, Started started) {
   request_ =
       std::make_unique<Request>(Request{std::move(options), std::move(owner), std::move(started)});
-  if (thread_.tracking_check().passed()) return CheckRedirect();
-  thread_.tracking_check().Check(
-      thread_.clock().Monotonic(),
-      [next = Then(&Tracking::CheckRedirect)](bool ok) { next(ok ? "" : kTrackingNeedsUpgrade); });
+  CheckRedirect();
 }
 
 std::function<void(std::string)> Tracking::Then(void (Tracking::*next)()) {
@@ -44,13 +35,12 @@ void Tracking::JoinTracker() {
   if (cache_ != nullptr) return Enable();
   cache_ = std::make_unique<ClientCache>(
       thread_.tracker(), info_.tracking, [this](std::string_view keys) { SendInvalidation(keys); },
-      [this](bool ok) { ok ? Enable() : Answer(kTrackingNeedsUpgrade); });
+      [this] { Enable(); });
 }
 
 void Tracking::Enable() {
-  if (!thread_.tracking_check().passed()) return Answer(kTrackingNeedsUpgrade);
   info_.tracking = std::move(request_->options);
-  cache_->AddPrefixes();
+  cache_->OnOptionsChanged();
   order_.ReportScriptKeys([this](const redis::ScriptKeys& keys) { cache_->OnScriptKeys(keys); });
   Answer({});
 }
@@ -75,7 +65,6 @@ void Tracking::Close() {
 void Tracking::TrackCommand(const redis::Command& command, ClientCache::Args args, uint64_t number,
                             const Transaction& transaction) {
   TrackingOptions& tracking = info_.tracking;
-  if (tracking.no_loop && thread_.tracking_check().names_writers()) cache_->NameWrites();
   if (command.name == "exec") {
     const std::span<const routing::QueuedCommand> all = transaction.queued();
     // A queued CLIENT CACHING runs after the reads. Tracking too many keys does no harm.

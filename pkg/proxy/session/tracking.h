@@ -43,7 +43,6 @@ class Tracking {
   bool BreakRedirect(uint64_t target);
 
   bool active() const { return cache_ != nullptr; }
-  // For the command that OnCommand has just seen.
   uint64_t writer() const { return active() ? cache_->writer() : 0; }
 
   // Call it before the command starts. `transaction` is the client's, for EXEC and WATCH.
@@ -51,10 +50,7 @@ class Tracking {
                  const Transaction& transaction) {
     if (active()) TrackCommand(command, args, number, transaction);
   }
-  // ClientCache describes these four.
-  void NoteChanged(uint64_t number) {
-    if (active()) cache_->NoteChanged(number);
-  }
+  // ClientCache describes these three.
   void OnReply(uint64_t number, std::string_view reply) {
     if (active()) cache_->OnReply(number, reply);
   }

@@ -77,7 +77,7 @@ std::string Transaction::Queue(const redis::Command& command, const resp::Args& 
     database_ = redis::ParseDatabase(args[1]).value_or(queued.database);
   queued.args.Reserve(args.size(), bytes);
   for (std::string_view arg : args) queued.args.Add(arg);
-  // Up to 0.4.0 there were at most 10,000 commands, at a lower price. Those must still fit.
+  // The first commands have a lower price, so that a transaction with few large ones fits.
   constexpr size_t kCheapCommands = 10'000;
   const size_t price = commands_.size() < kCheapCommands ? sizeof(queued) : kBytesPerQueuedCommand;
   if (!Fits(price + queued.args.bytes())) {

@@ -1,4 +1,3 @@
-#include "pkg/redis/newer_forms.h"
 #include "pkg/redis/table/rows.h"
 
 namespace kdb::redis {
@@ -26,7 +25,6 @@ constexpr Command kBitmapCommands[] = {
              "O(1) for each GET"),
     kBitmaps.Write("bitop", -4, Key(2, kOW | kUpdate), Keys(3, -1, kRO | kAccess))
         .Level(kTransactionLevel)
-        .NewerForm(kHoldLevel, IsNewerBitOp)
         .Grows()
         .Doc("2.6.0", "AND | OR | XOR | NOT | DIFF | DIFF1 | ANDOR | ONE destkey key [key ...]",
              "Combines strings bit by bit and stores the result",

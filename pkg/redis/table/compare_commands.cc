@@ -1,5 +1,4 @@
 // Commands that compare strings.
-#include "pkg/redis/newer_forms.h"
 #include "pkg/redis/table/rows.h"
 
 namespace kdb::redis {
@@ -9,7 +8,6 @@ constexpr Command kCompareCommands[] = {
     kStrings.Write("delex", -2, Key(1, kRW | kDelete | kVariableFlags))
         .Level(kTransactionLevel)
         .Is(kDeletes)
-        .NewerForm(kHoldLevel, IsNewerDelEx)
         .Fast()
         .Doc("8.4.0", "key [IFEQ value | IFNE value | IFDEQ digest | IFDNE digest]",
              "Deletes a key if its string is, or is not, the given one",

@@ -1,6 +1,5 @@
 // In complexities, N is the number of members that the key has.
 #include "pkg/redis/ascii.h"
-#include "pkg/redis/newer_forms.h"
 #include "pkg/redis/replay.h"
 #include "pkg/redis/table/rows.h"
 
@@ -90,7 +89,6 @@ constexpr Command kGeoCommands[] = {
              "Returns the members around a member", kGeoSearchCost),
     kGeo.Read("geosearch", -7, kGeoSource)
         .Level(kStreamLevel)
-        .NewerForm(kHoldLevel, IsNewerGeoSearch)
         .Advice(kGeoSearchAdvice)
         .Doc("6.2.0",
              "key <<FROMMEMBER member | FROMLONLAT longitude latitude> <BYRADIUS radius <M | KM | "
@@ -99,7 +97,6 @@ constexpr Command kGeoCommands[] = {
              "Returns the members in a circle, a box or a polygon", kGeoSearchCost),
     kGeo.Write("geosearchstore", -8, Key(1, kOW | kUpdate), Key(2, kRO | kAccess))
         .Level(kStreamLevel)
-        .NewerForm(kHoldLevel, IsNewerGeoStore)
         .Grows()
         .Advice(kGeoSearchAdvice)
         .Is(kPushes)

@@ -1,5 +1,4 @@
 // The commands for the expiry of fields. In complexities, N is the number of fields of the hash.
-#include "pkg/redis/newer_forms.h"
 #include "pkg/redis/table/rows.h"
 
 namespace kdb::redis {
@@ -11,7 +10,6 @@ constexpr Row SetsFieldTime(std::string_view name, uint32_t level, std::string_v
                             std::string_view summary) {
   return kHashes.Write(name, -6, Key(1, kRW | kUpdate))
       .Level(level)
-      .NewerForm(kHoldLevel, IsNewerFieldExpiry)
       .Fast()
       .Grows()
       .Is(kQuick)

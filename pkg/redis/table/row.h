@@ -76,9 +76,8 @@ class Row {
   constexpr Row Blocks(int timeout_at) const {
     return Flags(kBlocking).Set(&Command::timeout_at, timeout_at);
   }
-  // A row names its older form first.
   constexpr Row NewerForm(uint32_t level, FormTest test) const {
-    return Set(&Command::newer_forms, std::array{NewerOptions{level, test}, c_.newer_forms[0]});
+    return Set(&Command::newer_form, NewerOptions{level, test});
   }
   constexpr Row FindsKeys(KeyFinder find) const {
     return Flags(kMovableKeys).Set(&Command::find_keys, find);

@@ -1,5 +1,4 @@
 // In complexities, N is the number of elements that the key has.
-#include "pkg/redis/newer_forms.h"
 #include "pkg/redis/table/rows.h"
 
 namespace kdb::redis {
@@ -69,7 +68,6 @@ constexpr Command kSortedSetCommands[] = {
         .Doc("1.2.0", "key increment member", "Adds to a member's score", "O(log N)"),
     kSortedSets.Read("zinter", -3, CountedKeys(1, kRO | kAccess))
         .Level(kCollectionLevel)
-        .NewerForm(kHoldLevel, IsNewerAggregate)
         .Advice(kScoredReadAdvice)
         .Doc("6.2.0",
              "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM | MIN | MAX | "
@@ -83,7 +81,6 @@ constexpr Command kSortedSetCommands[] = {
              "Counts the members that all keys have", "O(N log N) with N the elements of all keys"),
     kSortedSets.Write("zinterstore", -4, Key(1, kOW | kUpdate), CountedKeys(2, kRO | kAccess))
         .Level(kCollectionLevel)
-        .NewerForm(kHoldLevel, IsNewerStoredAggregate)
         .Grows()
         .Advice(kScoredStoreAdvice)
         .Is(kPushes)
@@ -206,7 +203,6 @@ constexpr Command kSortedSetCommands[] = {
         .Doc("1.2.0", "key member", "Returns a member's score", "O(log N)"),
     kSortedSets.Read("zunion", -3, CountedKeys(1, kRO | kAccess))
         .Level(kCollectionLevel)
-        .NewerForm(kHoldLevel, IsNewerAggregate)
         .Advice(kScoredReadAdvice)
         .Doc("6.2.0",
              "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM | MIN | MAX | "
@@ -214,7 +210,6 @@ constexpr Command kSortedSetCommands[] = {
              "Returns the members that any key has", "O(N log N) with N the elements of all keys"),
     kSortedSets.Write("zunionstore", -4, Key(1, kOW | kUpdate), CountedKeys(2, kRO | kAccess))
         .Level(kCollectionLevel)
-        .NewerForm(kHoldLevel, IsNewerStoredAggregate)
         .Grows()
         .Advice(kScoredStoreAdvice)
         .Is(kPushes)

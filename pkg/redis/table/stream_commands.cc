@@ -1,5 +1,4 @@
 // The rows of streams and their consumer groups.
-#include "pkg/redis/newer_forms.h"
 #include "pkg/redis/replay.h"
 #include "pkg/redis/stream_read.h"
 #include "pkg/redis/table/rows.h"
@@ -79,8 +78,6 @@ constexpr Command kStreamCommands[] = {
              "Acknowledges entries and removes them", kPerIdAndGroup),
     kStreams.Write("xadd", -5, Key(1, kRW | kUpdate))
         .Level(kStreamLevel)
-        .NewerForm(kHoldLevel, IsNewerTrim)
-        .NewerForm(kQueueLevel, IsIdempotentAdd)
         .Fast()
         .Grows()
         .Is(kQuick | kTrimsStream | kWorksAtEnds | kPushes)
@@ -165,7 +162,6 @@ constexpr Command kStreamCommands[] = {
              "O(log N + M) for M entries returned"),
     kStreams.Read("xread", -4, KeysAfterStreams(1))
         .Level(kStreamLevel)
-        .NewerForm(kQueueLevel, IsNewerRead)
         .FindsKeys(FindStreamKeys)
         .Flags(kBlocking)
         .Pops(Pop::kStream)
@@ -177,7 +173,6 @@ constexpr Command kStreamCommands[] = {
              "O(log N + M) for M entries returned"),
     kStreams.Write("xreadgroup", -7, KeysAfterStreams(4))
         .Level(kStreamLevel)
-        .NewerForm(kQueueLevel, IsNewerGroupRead)
         .FindsKeys(FindStreamKeys)
         .Flags(kBlocking)
         .Pops(Pop::kStreamGroup)
@@ -200,7 +195,6 @@ constexpr Command kStreamCommands[] = {
              "Sets the last id and the counters of a stream", "O(log N)"),
     kStreams.Write("xtrim", -4, Key(1, kRW | kDelete))
         .Level(kStreamLevel)
-        .NewerForm(kHoldLevel, IsNewerTrim)
         .Is(kQuick | kTrimsStream | kWorksAtEnds)
         .Tips(kReplyVaries)
         .Inexact(IsInexactTrim)

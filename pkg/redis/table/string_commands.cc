@@ -1,4 +1,3 @@
-#include "pkg/redis/newer_forms.h"
 #include "pkg/redis/table/rows.h"
 
 namespace kdb::redis {
@@ -135,7 +134,6 @@ constexpr Command kStringCommands[] = {
              "Sets a string and its expiry, in milliseconds from now"),
     kStrings.Write("set", -3, Key(1, kRW | kAccess | kUpdate | kVariableFlags))
         .Level(kFirstLevel)
-        .NewerForm(kHoldLevel, IsNewerSet)
         .Grows()
         .Is(kNotifiesExpiry | kAlwaysChanges)
         .Time(AbsoluteTime::kSet)

@@ -10,7 +10,6 @@
 #include <string>
 #include <vector>
 
-#include "pkg/base/apply_levels.h"
 #include "pkg/rounds/random/move_test.h"
 #include "pkg/routing/router_fixture_test.h"
 #include "pkg/testing/seeds.h"
@@ -19,8 +18,8 @@ namespace kdb::rounds::random_test {
 namespace {
 
 struct BlockLoad {
-  uint32_t level = kThrottleLevel;
-  bool rises = false;  // to kThrottleLevel, while a refusal is on its way to the router
+  uint32_t level = kv::kApplyLevel;
+  bool rises = false;  // to the newest level, while a refusal is on its way to the router
   bool scripts = false;
   bool two_slots = false;
 };
@@ -33,11 +32,12 @@ class BlockRun {
         loop_(seed),
         group_(1, load.level, {.batch_budget_bytes = seed % 3 == 0 ? 200U : 1U << 20}, clock_,
                unobserved_),
-        target_(2, kThrottleLevel, {}, clock_, unobserved_) {
+        target_(2, kv::kApplyLevel, {}, clock_, unobserved_) {
     kv::OwnSlots own{.slots = {}, .epoch = 1, .assignment = 1};
     for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) own.slots.push_back(slot);
     group_.Apply(kv::EntryKind::kOwnSlots, kv::EncodeOwnSlots(own));
     for (uint32_t i = 0; i < kKeys; ++i) keys_[i] = routing::KeyIn(100 * i, 100 * i + 99);
+    links_.level = load.level;
     router_.SetCatalog(routing::TableOf(1, {{1, 0, shard::kSlots - 1}}));
   }
 
@@ -69,7 +69,6 @@ class BlockRun {
     Submit({"incr", AnyKey()});
     loop_.RunFor(routing::kMs);
     const auto opened = *kv::DecodeOpenedSession(group_.Apply(kv::EntryKind::kOpenSession, {}));
-    link().handler.OnApplyLevel(load_.level);
     link().handler.OnSessionOpened(link().opens.at(0), opened.session, opened.log_time_ms);
   }
 
@@ -143,7 +142,7 @@ class BlockRun {
     auto is_frozen = [](const wire::Result& one) { return one.code == wire::ResultCode::kFrozen; };
     if (load_.rises && std::ranges::count_if(decoded.results, is_frozen) > 1) {
       load_.rises = false;
-      group_.Apply(kv::EntryKind::kRaiseLevel, kv::EncodeRaiseLevel(kThrottleLevel));
+      group_.Apply(kv::EntryKind::kRaiseLevel, kv::EncodeRaiseLevel(kv::kApplyLevel));
       link().handler.OnApplyLevel(group_.state().stats().apply_level);
     }
     link().handler.OnWriteReply(reply);
@@ -183,13 +182,13 @@ void RunBlockSeeds(const BlockLoad& load) {
   EXPECT_TRUE(resumed > 0 || seeds.count() < kUsualSeeds);
 }
 
-TEST(RandomBlocks, BeforeThrottling) {
-  RunBlockSeeds({.level = kOrderLevel, .scripts = true, .two_slots = true});
+TEST(RandomBlocks, BeforeTheFinalization) {
+  RunBlockSeeds({.level = shard::kFloor.groups, .scripts = true, .two_slots = true});
 }
 TEST(RandomBlocks, Scripts) { RunBlockSeeds({.scripts = true}); }
 TEST(RandomBlocks, OpsWithTwoSlots) { RunBlockSeeds({.two_slots = true}); }
 TEST(RandomBlocks, TheLevelRisesWhileABatchIsInFlight) {
-  RunBlockSeeds({.level = kOrderLevel, .rises = true, .scripts = true});
+  RunBlockSeeds({.level = shard::kFloor.groups, .rises = true, .scripts = true});
 }
 
 }  // namespace

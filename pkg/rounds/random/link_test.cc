@@ -83,7 +83,6 @@ class Stream : public std::enable_shared_from_this<Stream>, private LinkEnds {
   // Marks some ops, as a leader does while their slots move.
   std::string Throttled(const std::string& bytes) {
     wire::Batch batch = wire::DecodeBatch(bytes).value();
-    if (!batch.header.may_throttle) return bytes;
     wire::BatchBuilder builder;
     for (wire::Op& op : batch.ops) {
       op.throttled = op.may_defer && !op.bounded_reply && Happens(faults.busy);

@@ -7,7 +7,6 @@
 #include <chrono>
 #include <string>
 
-#include "pkg/base/apply_levels.h"
 #include "pkg/rounds/random/cluster_test.h"
 #include "pkg/rounds/random/hauler_test.h"
 #include "pkg/rounds/random/link_test.h"
@@ -63,17 +62,12 @@ struct RunSetup {
  private:
   void DrawCluster(Random& random) {
     const uint64_t age = random.Uniform(8);
-    constexpr uint32_t kOld = shard::kRelease08.groups, kNew = kv::kApplyLevel;
-    constexpr uint32_t kPrevious = shard::kPreviousRelease.groups;
-    constexpr uint32_t kLevels[] = {kPriceLevel, kOld, kOld, kNew, kOld, kNew, kPrevious, kNew};
-    cluster.levels.assign(trouble.groups, kLevels[age]);
-    if (age == 1) cluster.levels[random.Uniform(trouble.groups)] = kPriceLevel;
+    constexpr uint32_t kOld = shard::kFloor.groups, kNew = kv::kApplyLevel;
+    cluster.levels.assign(trouble.groups, age < 3 ? kOld : kNew);
     // One group is the first to rise after a finalization, or the last.
-    if (age == 4 || age == 6) cluster.levels[seed % trouble.groups] = kNew;
-    if (age == 5) cluster.levels[seed % trouble.groups] = kOld;
-    workload.walks = age > 1;
+    if (age == 2) cluster.levels[seed % trouble.groups] = kNew;
+    if (age == 3) cluster.levels[seed % trouble.groups] = kOld;
     if (trouble.large_values) cluster.rules.limits = Hauler::kLimits;
-    if (trouble.large_values && seed % 4 != 0) cluster.levels.assign(trouble.groups, kNew);
     const bool grows = trouble.moves && random.OneIn(2);
     cluster.owners = grows ? 1 + random.Uniform(trouble.groups - 1) : trouble.groups;
     cluster.late_catalogs = random.OneIn(2);

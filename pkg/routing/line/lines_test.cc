@@ -71,7 +71,7 @@ class LinesTest : public RouterFixture {
     for (const uint64_t gid : {1U, 2U}) {
       Send(gid == 1 ? set1_ : set2_, warm_);
       Settle();
-      links_.Of(gid)->Opened(7, kBudgetLevel);
+      links_.Of(gid)->Opened(7);
       Settle();
       answered_[gid] = 0;
       Answer(gid);

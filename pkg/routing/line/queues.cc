@@ -94,8 +94,9 @@ size_t Queues::LoadOf(QueueId queue) const {
 
 std::string Queues::TimeoutTextOf(const Need& need) const {
   if (need.queue.gid == 0) return TimeoutText(Awaited::kMemory, {}, options_.deadline);
-  const bool has_leader = groups_.ViewOf(need.queue.gid).has_leader;
-  return TimeoutText(has_leader ? Awaited::kEntry : Awaited::kLeader,
+  const GroupView view = groups_.ViewOf(need.queue.gid);
+  if (view.below_floor) return BelowFloorText(need.queue.gid, view.level);
+  return TimeoutText(view.has_leader ? Awaited::kEntry : Awaited::kLeader,
                      fmt::format("slot {}", need.slot), options_.deadline);
 }
 

@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "pkg/base/apply_levels.h"
 #include "pkg/base/mutant.h"
 #include "pkg/routing/scripts/op_scripts.h"
 
@@ -21,8 +20,9 @@ bool PushesMayPass(const redis::Command& command) {
 
 void AddCommand(const redis::Command& command, uint8_t database, Footprint& footprint) {
   footprint.announces |= command.is(redis::kPushes) || command.is(redis::kNamesChannels);
-  footprint.deletes |= command.is(redis::kDeletes) &&
-                       !(command.level >= kStreamLevel && KDB_MUTANT(ack_passes_write));
+  footprint.deletes |=
+      command.is(redis::kDeletes) &&
+      !((command.categories & redis::acl::kKeyspace) == 0 && KDB_MUTANT(ack_passes_write));
   // Each part of SCRIPT FLUSH empties its whole group, whichever slots it names.
   footprint.any_slot |= command.is(redis::kFlushesScripts);
   footprint.any_slot |=

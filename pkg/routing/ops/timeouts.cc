@@ -55,6 +55,21 @@ Awaited AwaitedBy(const ShardOp& op, const SlotRoutes& routes, const Groups& gro
   return op.place == Place::kTurn ? Awaited::kTurn : last;
 }
 
+// Returns a group below the floor that the op needs, or 0. An op that strays may need any group.
+uint64_t NeededGroupBelowFloor(const ShardOp& op, const SlotRoutes& routes, const Groups& groups) {
+  if (op.gid != 0) return groups.ViewOf(op.gid).below_floor ? op.gid : 0;
+  auto is_below = [&](shard::Slot slot) {
+    return groups.ViewOf(routes[slot].owner.gid).below_floor;
+  };
+  for (const shard::Slot slot : op.slots) {
+    if (is_below(slot)) return routes[slot].owner.gid;
+  }
+  for (shard::Slot slot = 0; op.crossing == Crossing::kStrays && slot < shard::kSlots; ++slot) {
+    if (is_below(slot)) return routes[slot].owner.gid;
+  }
+  return 0;
+}
+
 }  // namespace
 
 Reply TimeoutReply(const ShardOp& op, const SlotRoutes& routes, const Groups& groups,
@@ -64,6 +79,9 @@ Reply TimeoutReply(const ShardOp& op, const SlotRoutes& routes, const Groups& gr
                                                    op.command->pop == redis::Pop::kStreamGroup);
   if (changes_keys && (op.in_doubt || (op.batch() != nullptr && op.batch()->doubts > 0))) {
     return Reply::Error(ReplyKind::kUnknown, UnansweredText(where, deadline));
+  }
+  if (const uint64_t gid = NeededGroupBelowFloor(op, routes, groups); gid != 0) {
+    return Reply::Error(ReplyKind::kTimeout, BelowFloorText(gid, groups.ViewOf(gid).level));
   }
   return Reply::Error(ReplyKind::kTimeout,
                       TimeoutText(AwaitedBy(op, routes, groups), where, deadline));

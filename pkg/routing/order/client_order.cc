@@ -15,15 +15,6 @@ void WaitIn(TicketList* list, Ticket& ticket) {
   if (list != nullptr) list->Insert(ticket);
 }
 
-// An op with any slot is refused whenever an earlier op is. So a common slot with it is enough.
-bool NeedsChainIn(const TicketSet& sent, const Ticket& ticket) {
-  if (sent.MetBeyondSlots(ticket) == nullptr) return false;
-  const Ticket& previous = *sent.Before(ticket);
-  return !previous.any_slot || std::ranges::none_of(ticket.slots, [&previous](shard::Slot slot) {
-    return std::ranges::binary_search(previous.slots, slot);
-  });
-}
-
 }  // namespace
 
 const ClientOrder::PlaceSet* ClientOrder::Find(Place place, uint64_t gid) const {
@@ -93,10 +84,8 @@ bool ClientOrder::MayGoBeside(const PlaceSet& sent, const Ticket& ticket, Place 
   if (sent.place == Place::kReading) return KDB_MUTANT(write_overtakes_read);
   if (way.is_step || sent.place == Place::kAlone) return false;
   // A riding read may have to be done again, and must not see a later write then.
-  if (sent.place == Place::kRiding) {
-    return place == Place::kRiding || sent.tickets.Met(ticket) == nullptr;
-  }
-  return way.chains || !NeedsChainIn(sent.tickets, ticket);
+  return sent.place != Place::kRiding || place == Place::kRiding ||
+         sent.tickets.Met(ticket) == nullptr;
 }
 
 bool ClientOrder::WouldAdmit(const Ticket& ticket, const Way& way) const {
@@ -186,10 +175,6 @@ Slots ClientOrder::Chain(const Ticket& ticket) {
   std::ranges::sort(slots);
   slots.erase(std::unique(slots.begin(), slots.end()), slots.end());
   return slots;
-}
-
-bool ClientOrder::NeedsChain(const Ticket& ticket) const {
-  return NeedsChainIn(Find(Place::kRound, 0)->tickets, ticket);
 }
 
 }  // namespace kdb::routing

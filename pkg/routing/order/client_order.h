@@ -23,7 +23,6 @@ struct Way {
   uint64_t read_batch = 0;  // that would take it
   bool may_ride = false;    // a read may follow its client's writes through the log
   bool is_step = false;     // it waits until its client has nothing in the log
-  bool chains = true;       // the group refuses an op after one that it follows; see Chain
 };
 
 // Not thread-safe. It owns no ticket. Its cost for an op does not grow with the pipeline, except
@@ -59,8 +58,6 @@ class ClientOrder {
   // earlier ones beyond its slots has to tell the group which: this returns a slot of each, back to
   // the last op that has told. Call it for every op in a log, in the order in which they are sent.
   Slots Chain(const Ticket& ticket);
-  // Whether an op in kRound would need a chain to share a run with the earlier ones.
-  bool NeedsChain(const Ticket& ticket) const;
 
   // Returns the ops in a place, or null. The list is valid until the next change.
   const TicketList* In(Place place, uint64_t gid = 0) const;

@@ -115,13 +115,6 @@ TEST_F(ClientOrderTest, AChainAlsoNamesAnOpThatWasPassed) {
   EXPECT_THAT(order_.Chain(Send(Script(4), Log(1))), ElementsAre(1, 2, 3));
 }
 
-TEST_F(ClientOrderTest, WithoutChainsOnlyScriptsOfOneSlotFollowEachOther) {
-  const Way way{.gid = 1, .chains = false};
-  Ticket& plain = Send(Stores(1), way);
-  for (const shard::Slot slot : Slots{2, 2, 3}) Send(Script(slot), way);
-  EXPECT_THAT(End(plain), ElementsAre(2, 3));
-}
-
 TEST_F(ClientOrderTest, AWriteThatHasTimedOutHoldsUpOnlyItsGroup) {
   order_.Move(Send(Stores(1), Log(1)), Place::kExpired, 1);
   EXPECT_EQ(Send(Pushes(2), Log(2)).place, Place::kLogged);

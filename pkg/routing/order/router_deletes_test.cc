@@ -32,8 +32,8 @@ class RouterDeletes : public RouterFixture, private CrossGroup {
     Send("set " + Key(0) + " v", warm_);
     Send("set " + Key(1) + " v", second);
     Settle();
-    link(1).Opened(1, kKeyLockLevel);
-    link(2).Opened(2, kKeyLockLevel);
+    link(1).Opened(1);
+    link(2).Opened(2);
     Settle();
     Execute(1);
     Execute(2);

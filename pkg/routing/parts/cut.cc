@@ -69,8 +69,6 @@ std::vector<OpPtr> CutKeys(const ShardOp& op, const SlotRoutes& routes,
   return parts;
 }
 
-// The cut goes by owner alone. A group of an earlier release covers all of its slots, whichever a
-// part names. It never gets a second part, because no slot moves to it or from it.
 std::vector<OpPtr> CutSlots(const ShardOp& op, const SlotRoutes& routes) {
   std::vector<OpPtr> parts;
   std::map<uint64_t, ShardOp*> by_group;

@@ -108,8 +108,7 @@ void ValidatedReads::Settle(Read& read, Line& line) {
   if (read.op->unwanted() || !read.reply) return live_.Drop(std::move(read.op));
   Reply& reply = *read.reply;
   // A group's own error speaks of a transaction. The plain command gets the right words.
-  const bool refused = reply.kind == ReplyKind::kNeedsUpgrade ||
-                       (reply.kind == ReplyKind::kReply && reply.is_error());
+  const bool refused = reply.kind == ReplyKind::kReply && reply.is_error();
   if (refused) read.op->crossing = Crossing::kDirect;
   if (refused || reply.kind == ReplyKind::kChanged) return GiveBack(std::move(read.op), line);
   live_.Finish(std::move(read.op), std::move(reply));

@@ -30,8 +30,7 @@ bool MarkBurst(ShardOp& first, const SlotRoutes& routes, const Groups& groups, S
   for (Ticket* at = &first; at != nullptr && burst.size() < kMaxBurstOps; at = waiting.Next(*at)) {
     ShardOp& op = OpOf(*at);
     if (!FitsARound(op)) break;
-    const GroupView view = groups.ViewOf(owner(op));
-    if (!view.lends() || view.level < kOrderLevel) break;
+    if (!groups.ViewOf(owner(op)).lends()) break;
     burst.push_back(&op);
     if (hints.HasMissed(op.script_id())) needed = kChangesOfBurstWithMisses;
     if (owner(op) != owner(*previous) && (TakesTurns(op) || previous->any_slot)) ++changes;

@@ -15,10 +15,10 @@ class RouterTriesTest : public RouterFixture {
   // Without pauses, every script is tried whenever its client's order allows it.
   void SetUp() override { Begin({.first = 0, .longest = 0}); }
 
-  void Begin(const TryPauses& pauses, uint32_t level = kPriceLevel) {
+  void Begin(const TryPauses& pauses) {
     router_.reset();
     Make({.try_pauses = pauses}, links_);
-    Ready().handler.OnApplyLevel(level);
+    Ready();
   }
   void SendAll(const std::vector<std::string_view>& lines) {
     for (const std::string_view line : lines) Send(line);
@@ -116,7 +116,7 @@ TEST_F(RouterTriesTest, LaterCommandsWaitForATryWhoseSlotHasMoved) {
   EXPECT_EQ(links_.Of(2), nullptr);
   AnswerRead(0, {CodeResult(wire::ResultCode::kMoved, 2, 2)});
   RunFor(10 * kMs);
-  links_.Of(2)->Opened(8, kPriceLevel);
+  links_.Of(2)->Opened(8);
   Settle();
   EXPECT_THAT(Commands(links_.Of(2)->writes.at(0)), ElementsAre("eval s", "set a"));
 }
@@ -144,7 +144,7 @@ TEST_F(RouterTriesTest, OnlyAScriptInTheLogHasAnUnknownOutcome) {
 TEST_F(RouterTriesTest, ATryThatTimedOutNeverReachesTheLog) {
   router_.reset();
   Make({.deadline = 100 * kMs, .try_pauses = {.first = 0}}, links_);
-  Ready().handler.OnApplyLevel(kPriceLevel);
+  Ready();
   SendAll({"eval s 1 a"});
   RunFor(110 * kMs);
   AnswerRead(0, {writes_});
@@ -160,13 +160,6 @@ TEST_F(RouterTriesTest, TheScriptOfAClientThatLeftStillWrites) {
   EXPECT_THAT(Commands(link().writes.at(0)), ElementsAre("eval s"));
 }
 
-TEST_F(RouterTriesTest, AGroupOfAnEarlierLevelGetsNoTry) {
-  Begin({.first = 0}, kHoldLevel);
-  SendAll({"eval s 1 a"});
-  EXPECT_THAT(link().reads, IsEmpty());
-  EXPECT_THAT(Commands(link().writes.at(0)), ElementsAre("eval s"));
-}
-
 TEST_F(RouterTriesTest, OnlyAReadWithAScriptMayBeDeferredToTheLog) {
   SendAll({"eval_ro s 1 a", "fcall_ro f 1 a", "eval s 1 a", "get a"});
   std::vector<bool> may_defer;
@@ -177,7 +170,7 @@ TEST_F(RouterTriesTest, OnlyAReadWithAScriptMayBeDeferredToTheLog) {
 
 TEST_F(RouterTriesTest, ADeferredReadGoesThroughTheLogInItsOrder) {
   const wire::Result deferred = CodeResult(wire::ResultCode::kDeferred);
-  Begin({.first = 0}, kRisingTimeLevel);
+  Begin({.first = 0});
   SendAll({"eval_ro s 1 a", "eval_ro t 1 a", "get a"});
   AnswerRead(0, {deferred, deferred, zero_});
   EXPECT_THAT(TakeReplies(), IsEmpty());
