@@ -133,6 +133,16 @@ TEST_F(FloorTest, ThisReleaseUnderAnotherTagTakesOneMemberAndNoProxy) {
   EXPECT_THAT(Images(), ElementsAre("previous:latest"));
 }
 
+TEST_F(FloorTest, OneRaisedGroupDoesNotReleaseTheProxies) {
+  RunOldRelease();
+  SetImage("new:latest");
+  Rounds(5);
+  ServerIn("my-shard-1-0").set_apply_level(shard::kFloor.groups);
+  Rounds(5);
+  EXPECT_EQ(Status()["featureVersion"], 15);
+  EXPECT_EQ(ImageOf("my-proxy-0"), kOld);
+}
+
 TEST_F(FloorTest, AUsersOwnVersionNumbersAreNotRefused) {
   StartWith("old:2.0.0", kBelowFloor.meta);
   SetImage("previous:3.0.0");

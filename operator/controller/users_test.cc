@@ -311,5 +311,15 @@ TEST_F(UsersTest, NoUserIsRemovedBeforeTheObjectsAreListed) {
   EXPECT_THAT(servers_.calls, IsEmpty());
 }
 
+TEST_F(UsersTest, ARuleThatNeedsTheFinalizationIsNamedAsTheCause) {
+  servers_.user_calls = absl::FailedPreconditionError("the upgrade is not finalized");
+  Declare("app");
+  Pass();
+  EXPECT_THAT(StateOf("app"), HasSubstr("UpgradeNeeded"));
+  servers_.user_calls = absl::OkStatus();
+  Poll();
+  EXPECT_THAT(StateOf("app"), HasSubstr("Applied"));
+}
+
 }  // namespace
 }  // namespace kdb::controller

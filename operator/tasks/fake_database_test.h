@@ -29,6 +29,7 @@ struct FakeServers {
   absl::Status inspecting = absl::OkStatus();
   absl::Status founding = absl::OkStatus();
   absl::Status set_groups = absl::OkStatus();
+  absl::Status user_calls = absl::OkStatus();
   absl::Status limit_calls = absl::OkStatus();
   absl::Status role_calls = absl::OkStatus();
   std::optional<metapb::StandbyProgress> replayer;  // its last report
@@ -292,6 +293,7 @@ class FakeDatabase final : public Database {
     return absl::OkStatus();
   }
   absl::StatusOr<metapb::UsersReply> ListUsers() override {
+    KDB_RETURN_IF_ERROR(servers_.user_calls);
     metapb::UsersReply reply;
     *reply.mutable_users() = servers_.catalog.users();
     return reply;

@@ -18,6 +18,7 @@
 #include "operator/tasks/tasks.h"
 #include "pkg/base/check.h"
 #include "pkg/base/status.h"
+#include "pkg/shard/feature_versions.h"
 
 namespace kdb::tasks {
 namespace {
@@ -86,9 +87,12 @@ void KeepRestartMark(const Scope& scope, const kube::Object& present, Json* set)
 }
 
 // Below the floor, an image without a version in its tag may be too new. Its proxies would serve
-// nothing, so they wait until all servers have shown that the image works.
+// nothing, so they wait until all servers have shown that the image works. One group may reach the
+// floor before meta and the other groups do.
 bool ProxiesAwaitServers(const Scope& scope) {
-  return !scope.floor.done() && scope.image != scope.working_image;
+  const bool partly_raised = !scope.versions.release.empty() && scope.catalog &&
+                             !shard::Supports(0, scope.catalog->apply_level(), shard::kFloor);
+  return (!scope.floor.done() || partly_raised) && scope.image != scope.working_image;
 }
 
 void KeepPresentParts(const Scope& scope, const Json& present, resources::Desired* desired) {

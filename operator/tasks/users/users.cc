@@ -105,6 +105,10 @@ std::vector<catalog::UserChange> ChangesOf(const UsersByName& present, const Use
 
 Outcome OutcomeOfMeta(const absl::Status& status) {
   if (status.ok()) return Done();
+  // A rule may name a command that needs the finalization.
+  if (absl::IsFailedPrecondition(status)) {
+    return Wait("UpgradeNeeded", std::string(status.message()), OnServers());
+  }
   if (absl::IsInvalidArgument(status)) return Fail("UsersInvalid", std::string(status.message()));
   return Retry("MetaUnavailable", status);
 }
