@@ -203,7 +203,7 @@ manifests:  ## after a change of the version, manifests/crd or the operator's ch
 	@scripts/release/manifests.py
 
 ##@ Check a change
-lint: deps  ## clang-format, clang-tidy, shellcheck, pyflakes, layering; SINCE=REVISION: a fast form, of what changed after it
+lint: deps  ## clang-format, clang-tidy, shellcheck, pyflakes, layering, the floor; SINCE=REVISION: a fast form, of what changed after it
 	$(call build_preset,lint,generated tidy_scope)
 	@SINCE=$(SINCE) scripts/checks/lint.sh build/lint $(JOBS)
 
