@@ -39,10 +39,10 @@ class HoldRoundTest : public LoanTest {
 };
 
 TEST_F(HoldRoundTest, AllLevelsWithLoansShareRounds) {
-  for (const uint32_t lender :
-       {kLoanLevel, kHoldLevel, kPriceLevel, kClockLevel, kKeyLockLevel, kApplyLevel}) {
-    for (const uint32_t home :
-         {kLoanLevel, kHoldLevel, kPriceLevel, kClockLevel, kKeyLockLevel, kApplyLevel}) {
+  for (const uint32_t lender : {kLoanLevel, kHoldLevel, kPriceLevel, kClockLevel, kKeyLockLevel,
+                                kOwnTimeLevel, kApplyLevel}) {
+    for (const uint32_t home : {kLoanLevel, kHoldLevel, kPriceLevel, kClockLevel, kKeyLockLevel,
+                                kOwnTimeLevel, kApplyLevel}) {
       Start(lender, home);
       EXPECT_EQ(InRound("RENAME {h}due {a}new"), "+OK\r\n") << lender << " to " << home;
       EXPECT_EQ(InRound("EVAL return(redis.call('pttl',KEYS[2])) 2 {h}k {a}new"), ":10\r\n");
@@ -64,8 +64,10 @@ TEST_F(HoldRoundTest, TheHomesLevelDecidesWhichCommandsExist) {
 }
 
 TEST_F(HoldRoundTest, BorrowedKeysAreHeld) {
-  for (const uint32_t lender : {kHoldLevel, kPriceLevel, kKeyLockLevel, kApplyLevel}) {
-    for (const uint32_t home : {kHoldLevel, kPriceLevel, kKeyLockLevel, kApplyLevel}) {
+  for (const uint32_t lender :
+       {kHoldLevel, kPriceLevel, kKeyLockLevel, kOwnTimeLevel, kApplyLevel}) {
+    for (const uint32_t home :
+         {kHoldLevel, kPriceLevel, kKeyLockLevel, kOwnTimeLevel, kApplyLevel}) {
       Start(lender, home);
       for (LoanGroup* group : {&*lender_, &*runner_}) group->Run("kdb.sethold for 60");
       Pass(100);
@@ -79,7 +81,8 @@ TEST_F(HoldRoundTest, BorrowedKeysAreHeld) {
 }
 
 TEST_F(HoldRoundTest, AHomeOfLevel10RefusesALenderThatHolds) {
-  for (const uint32_t lender : {kHoldLevel, kPriceLevel, kKeyLockLevel, kApplyLevel}) {
+  for (const uint32_t lender :
+       {kHoldLevel, kPriceLevel, kKeyLockLevel, kOwnTimeLevel, kApplyLevel}) {
     Start(lender, kLoanLevel);
     lender_->Run("kdb.sethold for 60");
     Pass(100);

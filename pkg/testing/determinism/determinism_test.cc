@@ -72,16 +72,16 @@ TEST(DeterminismTest, ColdWarmAndReplayedReplicasAgree) {
   CompareReplicas(testing::SeedsToRun(1), kv::kApplyLevel);
 }
 
-TEST(DeterminismTest, UnfinalizedReplicasAgree) {
-  CompareReplicas(testing::SeedsToRun(2), shard::kRelease08.groups);
+TEST(DeterminismTest, ReplicasAtTheFloorAgree) {
+  CompareReplicas(testing::SeedsToRun(1), shard::kFloor.groups);
 }
 
-TEST(DeterminismTest, ReplicasAtThePreviousReleasesVersionAgree) {
-  CompareReplicas(testing::SeedsToRun(1), shard::kPreviousRelease.groups);
-}
+// Old data and old archives have logs that end below the floor.
+TEST(DeterminismTest, ReplicasAtVersion14Agree) { CompareReplicas(testing::SeedsToRun(1), 14); }
 
-// A leader of release 0.3.0 writes such a log. This shows that the test above can fail, and why
-// today's leaders guard their steps below kDigestLevel.
+TEST(DeterminismTest, Version13ReplicasAgree) { CompareReplicas(testing::SeedsToRun(2), 13); }
+
+// Release 0.3.0 wrote such logs. This shows that the tests above can fail.
 TEST(DeterminismTest, UnguardedStepsOfTheOldLevelsMakeReplicasDiffer) {
   const History history =
       LogGenerator({.last_level = kUserLevel, .guard_old_steps = false}).Generate();

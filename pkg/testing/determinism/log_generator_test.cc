@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "pkg/exec/keyspace/garbage.h"
-#include "pkg/shard/feature_versions.h"
 
 namespace kdb::determinism {
 namespace {
@@ -54,7 +53,7 @@ History LogGenerator::Generate() {
   owned_.set();
   Add(EntryKind::kOwnSlots, kv::EncodeOwnSlots({.slots = rest, .epoch = 1, .assignment = 1}));
   add(kEntriesOfLastLevel / 5);
-  const bool complete = options_.last_level >= shard::kRelease08.groups;
+  const bool complete = options_.last_level >= kLimitLevel;
   while (complete && !coverage_.Missing().empty() && log_.Last() < kMostEntries) add(100);
   return cold_.TakeHistory();
 }

@@ -20,7 +20,7 @@ namespace kdb::determinism {
 struct LogOptions {
   uint64_t seed = 1;
   uint32_t last_level = kv::kApplyLevel;
-  // Below kDigestLevel an empty batch precedes each expiry step, as today's leaders log it.
+  // Below kDigestLevel an empty batch precedes each expiry step, as leaders after 0.3.0 logged it.
   bool guard_old_steps = true;
 };
 

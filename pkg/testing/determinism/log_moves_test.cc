@@ -2,7 +2,6 @@
 #include "pkg/kv/moves/pass_reader.h"
 #include "pkg/redis/table/internal_commands.h"
 #include "pkg/shard/database.h"
-#include "pkg/shard/feature_versions.h"
 #include "pkg/testing/determinism/log_generator_test.h"
 
 namespace kdb::determinism {
@@ -28,9 +27,7 @@ void LogGenerator::AddMove(uint8_t database) {
 
   ++move_;
   wire::Import import{.move = move_, .attempt = 1, .level = level(), .slots = {slot}};
-  if (level() > shard::kRelease08.groups && random_.OneIn(2)) {
-    import.level = shard::ReleaseAtGroups(level() - 1).groups;
-  }
+  if (level() > kClockLevel && random_.OneIn(2)) import.level = level() - 1;
   // The records come back from a source whose log time is a little ahead, or behind.
   if (level() >= kClockLevel && !random_.OneIn(4)) {
     import.log_time_ms = log_.now_ms;
