@@ -59,7 +59,7 @@ TEST(ExpiryCheckTest, AValueIsGoneSoonAfterItsTtl) {
 TEST(ExpiryCheckTest, AValueStaysUntilItsTtlIsOver) {
   const auto problems_of_a_miss_at = [](int64_t at_ms) {
     World world(With({}), false);
-    world.expiry.promised_since = milliseconds(0);
+    world.expiry.watched = true;
     CheckCalls({Done({"set", "t0", "[c.1]", "px", "100"}, 0, "OK"),
                 Done({"get", "t0"}, at_ms, std::nullopt)},
                world);

@@ -23,7 +23,7 @@ constexpr char kSeldomWrites[] =
     "if ARGV[1] then return redis.call('incr', KEYS[1]) end return redis.call('get', KEYS[1])";
 
 std::string Key(char kind, uint64_t i) { return fmt::format("{}{}", kind, i); }
-// Below kLoanLevel an MSET is cut by group, and a move or a third group may separate the two slots.
+// Without `rounds` an MSET is cut by group, and a move or a third group may separate the two slots.
 std::string PairKey(const Scenario& scenario, uint64_t i, char side) {
   return scenario.moves || scenario.shards > 2 ? fmt::format("p{{p{}}}{}", i, side)
                                                : fmt::format("p{}{}", i, side);

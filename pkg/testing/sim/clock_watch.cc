@@ -62,13 +62,9 @@ void ClockWatch::Look() {
   for (const auto& group : cluster_.groups()) {
     if (group->gid() != 0) seen.latest_ms = std::max(seen.latest_ms, Latest(*group));
   }
-  // Below feature version 15, moves and rounds take log time from one group to another.
-  const Scenario& scenario = world_.scenario;
-  const bool shares_time =
-      (scenario.moves || scenario.rounds) && (scenario.upgrades || scenario.rollbacks);
   for (const auto& group : cluster_.groups()) {
     if (group->gid() == 0 || world_.IsRetired(group->gid())) continue;
-    Look(*group, shares_time ? seen.latest_ms : Latest(*group));
+    Look(*group, Latest(*group));
     seen.reached_ms = std::min(seen.reached_ms, newest_[group->gid()].log_time_ms);
   }
   seen_.push_back(seen);

@@ -6,6 +6,7 @@
 #include "pkg/meta/catalog_checks.h"
 #include "pkg/shard/group_state.h"
 #include "pkg/shard/slot.h"
+#include "pkg/testing/sim/floor/old_cluster.h"
 #include "pkg/testing/sim/meta_member.h"
 
 namespace kdb::sim {
@@ -62,6 +63,7 @@ void Cluster::StartOperators() {
 }
 
 void Cluster::Bootstrap() {
+  if (world_.old_cluster != nullptr) world_.old_cluster->PrepareMeta(meta());
   catalog::BirthCertificate birth;
   birth.set_cluster_id("simulation");
   birth.add_hash_seed(world_.scenario.seed);
@@ -103,7 +105,8 @@ bool Cluster::AllRun() const {
   return std::all_of(groups_.begin(), groups_.end(), [this](const auto& group) {
     const std::vector<std::string> members = group->birthplaces();
     return std::all_of(members.begin(), members.end(), [this](const std::string& address) {
-      return world_.HostAt(address)->member() != nullptr;
+      const SimServer& server = *world_.HostAt(address);
+      return server.member() != nullptr || server.awaits_old_data();
     });
   });
 }

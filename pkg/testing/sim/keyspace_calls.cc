@@ -85,7 +85,7 @@ void Client::LoadScript() {
 // script that meets a key of another group must leave no increment behind.
 void Client::CountByScript() {
   const std::string key = AnyCounter();
-  if (random_.OneIn(2) && world_.slots.groups_that_move() == world_.scenario.shards) {
+  if (random_.OneIn(2)) {
     return SendAs({"incr", key}, {"eval", kUndeclaredScript, "1", key, AnyCounter()});
   }
   if (script_sha_.empty()) return LoadScript();

@@ -2,7 +2,6 @@
 
 #include "pkg/base/status.h"
 #include "pkg/server/copies/knowledge.h"
-#include "pkg/shard/feature_versions.h"
 #include "pkg/storage/write_buffer.h"
 #include "pkg/testing/engine/cold_engine.h"
 #include "pkg/testing/sim/meta_member.h"
@@ -24,9 +23,7 @@ KvMember::KvMember(const MemberServices& services, const datadir::Identity& iden
       links_(world(), machine().endpoint(), machine().thread(SimMachine::kMover),
              StreamLinks::User::kMover) {
   machine().thread(SimMachine::kApply).SetLatency({}, own_.apply_delay);
-  if (world().scenario.queues && world().scenario.has_short_sessions()) {
-    world().sent_logs.try_emplace(self_.gid, birth_);
-  }
+  if (world().scenario.replays_logs()) world().sent_logs.try_emplace(self_.gid, birth_);
 }
 
 KvMember::~KvMember() {
@@ -70,8 +67,7 @@ absl::StatusOr<std::unique_ptr<member::Replica>> KvMember::StartReplica(
   server::KvReplicaOptions options = own_.replica;
   options.raft = raft;
   options.raft.log_cache_bytes = own_.replica.raft.log_cache_bytes;
-  options.raft.lease_reads =
-      own_.replica.raft.lease_reads && services_.apply_level >= shard::kRelease08.groups;
+  options.raft.lease_reads = own_.replica.raft.lease_reads;
   // These options decide results, and a restore replays the log with those of real servers.
   if (world().scenario.backups || world().scenario.rescue) options.shard.rules = {};
   options.shard.local.known_apply_level = services_.apply_level;

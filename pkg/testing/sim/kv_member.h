@@ -34,6 +34,7 @@ class KvMember final : public SimMember {
   // A call from meta names meta's feature version.
   void NoteMetaLevel(uint32_t level);
   void BreakMoverLinks(const std::string& why) { links_.Break(why); }
+  uint32_t feature_version() const override { return replica_->apply_level(); }
   absl::StatusOr<std::optional<catalog::Catalog>> NewerCatalog(uint64_t version) override;
 
  private:

@@ -38,7 +38,7 @@ bool Votes(const Membership& members, const std::string& address) {
 MemberChanges::MemberChanges(World& world, ServerGroup& group) : world_(world), group_(group) {}
 
 void MemberChanges::Start() {
-  members_ = raftnode::BirthMembership(group_.servers().front()->member()->birth());
+  members_ = raftnode::BirthMembership(*group_.servers().front()->identity().birth);
 }
 
 void MemberChanges::Stop() {

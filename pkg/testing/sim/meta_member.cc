@@ -70,7 +70,8 @@ absl::StatusOr<std::unique_ptr<member::Replica>> MetaMember::StartReplica(
     const raftnode::Options& raft, const member::ReplicaEnvironment& env) {
   // A founder that restarts before the first raise can leave a new cluster unfinalized. Only runs
   // with rollbacks wait for a finalization, so the others hide that restart.
-  const bool born_here = services_.started_empty || !world().scenario.rollbacks;
+  const bool born_here =
+      world().old_cluster == nullptr && (services_.started_empty || !world().scenario.rollbacks);
   const meta::MetaReplicaOptions options{.raft = raft,
                                          .hash_check = world().scenario.replica.hash_check,
                                          .known_level = services_.apply_level,

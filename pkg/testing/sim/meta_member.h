@@ -31,6 +31,7 @@ class MetaMember final : public SimMember {
   MetaMember(const MemberServices& services, const datadir::Identity& identity);
   ~MetaMember() override;
 
+  uint32_t feature_version() const override { return state()->catalog().apply_level(); }
   absl::StatusOr<std::optional<catalog::Catalog>> NewerCatalog(uint64_t version) override;
   // As applied here.
   meta::StatePtr state() const { return hub_.Latest(); }

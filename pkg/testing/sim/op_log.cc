@@ -73,7 +73,8 @@ void OpLog::DecodeError(Call& call, std::string_view error) {
   const Scenario& scenario = world_.scenario;
   const Troubles& troubles = world_.troubles;
   const Troubles::Time began(call.call);
-  // Commands with several keys are cut for old groups, so only wrong clocks may fail them.
+  // Commands with several keys are cut if a proxy has no `rounds`, so only wrong clocks may fail
+  // them.
   const bool several_keys = call.args.size() > 2 || call.args[0] == "wide-mget";
   // A server's own op-memory may be too small for Lua.
   const bool lacks_memory = scenario.own_settings && (call.args[0] == "eval" || call.by_script) &&
@@ -85,8 +86,7 @@ void OpLog::DecodeError(Call& call, std::string_view error) {
   const Troubles::Time last_began =
       call.args[0] == "scan" ? std::max(began, world_.loop.Now() - scenario.router.deadline)
                              : began;
-  const bool excused = call.refused || troubles.ExcusesSilence(scenario, last_began, error) ||
-                       troubles.ExcusesUpgrade(began, error);
+  const bool excused = call.refused || troubles.ExcusesSilence(scenario, last_began, error);
   if (!excused) world_.Problem(fmt::format("{} got {}", fmt::join(call.args, " "), error));
   if (!error.starts_with("UNKNOWN ")) call.outcome = Outcome::kNothing;
   // A proxy gives a large read up at once if two of its connections break during it.

@@ -16,7 +16,7 @@ namespace kdb::sim {
 enum class Outcome {
   kOpen,     // not answered, or -UNKNOWN: it may have happened, or still may
   kDone,     // answered
-  kNothing,  // -TIMEOUT, or not available before the end of an upgrade: it never happened
+  kNothing,  // -TIMEOUT, or a refusal: it never happened
 };
 
 struct Call {

@@ -42,7 +42,7 @@ void ProxyWaiters::Submit(const redis::Command& command, const std::vector<std::
     return parts_.router.Submit(command, args, mode, client, std::move(done));
   }
   if (command.timeout_at == 0) {
-    done = WatchPutBack(command, std::string(args.back()), std::move(done));
+    done = WatchPutBack(std::string(args.back()), std::move(done));
   } else if (redis::PopsKeysApart(command)) {
     done = WatchPop({mode.database, command.pop != redis::Pop::kScored}, std::move(done));
   }
@@ -65,21 +65,20 @@ routing::ReplyDone ProxyWaiters::WatchPop(Pool pool, routing::ReplyDone done) {
   };
 }
 
-routing::ReplyDone ProxyWaiters::WatchPutBack(const redis::Command& command, std::string element,
-                                              routing::ReplyDone done) {
-  return [this, patient = redis::IsPutBack(command), element = std::move(element),
-          done = std::move(done)](routing::Reply reply) mutable {
-    World& world = parts_.world;
-    const bool ran = reply.bytes.starts_with(':');
-    // Only the plain push for an old group may end at its deadline. Others need a lost session.
-    const bool unknown = reply.kind == routing::ReplyKind::kUnknown &&
-                         !(patient && reply.bytes.starts_with("-UNKNOWN no answer"));
-    world.trace.Note("waiters", "{} {:.20}", ran ? "put back" : "cannot put back", element);
-    if (ran) ++world.put_backs;
-    if (unknown) world.elements.Excuse(element);
-    if (ran || unknown) Release(element);
-    done(std::move(reply));
-  };
+routing::ReplyDone ProxyWaiters::WatchPutBack(std::string element, routing::ReplyDone done) {
+  return
+      [this, element = std::move(element), done = std::move(done)](routing::Reply reply) mutable {
+        World& world = parts_.world;
+        const bool ran = reply.bytes.starts_with(':');
+        // A put-back has no deadline, so only a lost session leaves it in doubt.
+        const bool unknown = reply.kind == routing::ReplyKind::kUnknown &&
+                             !reply.bytes.starts_with("-UNKNOWN no answer");
+        world.trace.Note("waiters", "{} {:.20}", ran ? "put back" : "cannot put back", element);
+        if (ran) ++world.put_backs;
+        if (unknown) world.elements.Excuse(element);
+        if (ran || unknown) Release(element);
+        done(std::move(reply));
+      };
 }
 
 // Posted, because a proxy's feed has a thread of its own. A killed proxy drops its tasks.

@@ -46,8 +46,7 @@ class ProxyWaiters final : private blocking::Shards, private pubsub::Uplink {
               routing::ReplyDone done) override;
   uint64_t OwnerOf(shard::Slot slot) const override { return parts_.router.OwnerOf(slot); }
   routing::ReplyDone WatchPop(Pool pool, routing::ReplyDone done);
-  routing::ReplyDone WatchPutBack(const redis::Command& command, std::string element,
-                                  routing::ReplyDone done);
+  routing::ReplyDone WatchPutBack(std::string element, routing::ReplyDone done);
   void Release(const std::string& element);
 
   void Subscribe(const pubsub::Ticket& ticket, pubsub::Changes changes) override;

@@ -71,7 +71,7 @@ resp::Reply QueueUser::Read(const Words& args, Troubles::Time began, const std::
   std::ranges::replace(shown, '\n', ' ');
   world_.trace.Note(name_, "{} {} -> {}", args[0], args[1], shown);
   if (IsError(reply) && !world_.troubles.ExcusesSilence(world_.scenario, began, reply.text) &&
-      !world_.troubles.ExcusesUpgrade(began, reply.text) && !MayFailWith(began, reply.text)) {
+      !MayFailWith(began, reply.text)) {
     world_.Problem(fmt::format("{} {} got {}", args[0], args[1], reply.text));
   }
   return reply;

@@ -78,7 +78,7 @@ std::string Queues::FindSleeper() {
   return "";
 }
 
-// During an upgrade the groups may have refused all commands so far.
+// Under faults, no command may have succeeded so far.
 bool Queues::Finish(const std::vector<Call>& calls) {
   if (!world_.scenario.queues) return true;
   DismissConsumers();

@@ -5,25 +5,25 @@
 
 #include "pkg/base/status.h"
 #include "pkg/shard/feature_versions.h"
+#include "pkg/testing/sim/floor/floor_checks.h"
 #include "pkg/testing/sim/sim_server.h"
 
 namespace kdb::sim {
 
 RaftStreams::RaftStreams(World& world, testing::EndpointId endpoint, member::MemberIdentity self)
-    : world_(world),
-      endpoint_(endpoint),
-      self_(std::move(self)),
-      knows_anchors_(self_.apply_level > shard::kRelease09.groups) {
+    : world_(world), endpoint_(endpoint), self_(std::move(self)) {
   self_.run = world.loop.random().Next() | 1;
-  // The copy claims an old release, so a peer that believes the copy can be noticed.
-  if (endpoint >= kFirstDiskCopy) self_.apply_level = 0;
+  // The copy claims the previous release, so a peer that believes the copy can be noticed.
+  if (endpoint >= kFirstDiskCopy) self_.apply_level = shard::kFloor.OfGroup(self_.gid);
 }
 
 RaftStreams::~RaftStreams() {
   for (auto& [_, lane] : lanes_) lane->sender = nullptr;
 }
 
-void RaftStreams::Open(member::GroupView& group, raftnode::RaftNode& node, bool fenced) {
+void RaftStreams::Open(member::GroupView& group, raftnode::RaftNode& node, bool fenced,
+                       std::function<uint32_t()> feature_version) {
+  feature_version_ = std::move(feature_version);
   group_ = &group;
   node_ = &node;
   // Other runs need an old majority that goes on beside a fenced survivor.
@@ -52,12 +52,13 @@ void RaftStreams::Send(std::vector<raft::Message> messages) {
   for (raft::Message& m : messages) {
     world_.Watch(endpoint_, self_.gid, self_.id).Sent(m);
     if (log != world_.sent_logs.end()) log->second.Note(m);
+    if (node_ != nullptr && !m.entries.empty()) {
+      CheckProposals(world_, endpoint_, self_.gid, feature_version_(), m);
+    }
     if (world_.on_sent) world_.on_sent(endpoint_, m);
     const auto has_data = [](const raft::Entry& entry) { return !entry.data.view().empty(); };
     if (world_.lose_entries.contains(endpoint_) && std::ranges::any_of(m.entries, has_data))
       continue;
-    if (world_.scenario.lasting.course == Course::kOldPeers) m.vitals.reset();
-    if (!knows_anchors_) m.log_time = {};
     auto it = lanes_.find(m.to);
     if (it == lanes_.end()) continue;
     const std::shared_ptr<Lane>& lane = it->second;
@@ -92,7 +93,7 @@ absl::Status RaftStreams::Receive(Lane& lane, raft::Message message) {
     lane.accepted_version = version();
   }
   world_.Require(lane.from < kFirstDiskCopy, "a copy of a disk counts as a member");
-  if (!knows_anchors_) message.log_time = {};
+  CheckDelivery(world_, lane.hello, self_);
   node_->Deliver({std::move(message)});
   return absl::OkStatus();
 }

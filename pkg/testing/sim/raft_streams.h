@@ -3,6 +3,7 @@
 // whoever does not admit the sender.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <vector>
@@ -24,8 +25,9 @@ class RaftStreams final : public raftnode::Transport {
   RaftStreams(World& world, testing::EndpointId endpoint, member::MemberIdentity self);
   ~RaftStreams() override;
 
-  // From now on messages go to `node`, until Close.
-  void Open(member::GroupView& group, raftnode::RaftNode& node, bool fenced);
+  // From now on messages go to `node`, until Close. `feature_version` returns the one in force.
+  void Open(member::GroupView& group, raftnode::RaftNode& node, bool fenced,
+            std::function<uint32_t()> feature_version);
   void Close() { node_ = nullptr; }
 
   void SetPeers(std::vector<raftnode::Peer> peers, raft::Index members_index) override;
@@ -60,10 +62,10 @@ class RaftStreams final : public raftnode::Transport {
   World& world_;
   const testing::EndpointId endpoint_;
   member::MemberIdentity self_;
-  const bool knows_anchors_;  // 0.9.0 neither sends nor reads log time in messages
   member::RunCheck runs_;
   member::GroupView* group_ = nullptr;
   raftnode::RaftNode* node_ = nullptr;
+  std::function<uint32_t()> feature_version_;
   bool fenced_ = false;
   std::map<raft::NodeId, std::shared_ptr<Lane>> lanes_;  // shared with the messages under way
 };

@@ -129,7 +129,7 @@ void Scaler::Call(const std::string& what, const MetaCall& call) {
     if (status.ok()) ++done_;
     if (MayRepeat(status)) return;
     world_.trace.Note("scaler", "{}: {}", what, status.ToString());
-    // It may meet slots that move, an older release, or a group that leaves or has left.
+    // It may meet slots that move, or a group that leaves or has left.
     if (status.ok() || absl::IsFailedPrecondition(status) || absl::IsNotFound(status)) return;
     world_.Problem(fmt::format("meta refuses to {}: {}", what, status.ToString()));
   });

@@ -1,6 +1,7 @@
 #include "pkg/testing/sim/scenario.h"
 
 #include "pkg/base/random.h"
+#include "pkg/shard/feature_versions.h"
 #include "pkg/testing/sim/expiry/clock_run.h"
 
 namespace kdb::sim {
@@ -70,7 +71,7 @@ void DrawVariety(Random& random, Scenario& s) {
   s.lulls = random.OneIn(3) && s.drawn;
   if (s.lulls) s.replica.expiry.keys_every = milliseconds(100);
   s.own_settings = !random.OneIn(4) || s.lulls;
-  s.old_level = OneOf(random, {kFirstLevel, kFirstLevel, kCollectionLevel, kUserLevel, kUserLevel});
+  s.old_level = static_cast<uint32_t>(random.Uniform(shard::kFloor.groups));
 }
 
 // With the shortest lease, writers change a source between two steps of its copy.
@@ -81,7 +82,7 @@ void DrawCopies(Random& random, Scenario& s) {
   limits.work_per_step = OneOf<int64_t>(random, {300, 1000});
   limits.elements_at_once = 2;
   limits.copy_lease_ms = OneOf<int64_t>(random, {3, 100, 3000});
-  if (random.OneIn(2)) s.old_level = kDigestLevel;
+  random.Next();  // the mutants depend on the later draws of the first seeds
 }
 
 // In strict order a pipeline takes many round trips, which must fit into the deadline.
@@ -153,8 +154,6 @@ Scenario Scenario::FromSeed(uint64_t seed) {
   if (seed > 1500) DrawOrder(random, s);
   s.cold = seed > 1500 && random.OneIn(3);
   s.rollbacks = random.OneIn(6) && seed > 2000;
-  // The seed's second bit decides, so that the draws after this one stay as they are.
-  if (seed / 2 % 2 == 1) s.previous_level = shard::kRelease09.groups;
   if (random.OneIn(2)) s.finalize_after = OneOf(random, {seconds(0), seconds(3)});
   s.mover.catch_up_bytes = OneOf<size_t>(random, {20, 200, 2 << 20});
   s.mover.precious_bytes = OneOf<size_t>(random, {0, 8 << 20});

@@ -17,7 +17,6 @@
 #include "pkg/routing/router.h"
 #include "pkg/server/kv_replica.h"
 #include "pkg/server/moves/move_source.h"
-#include "pkg/shard/feature_versions.h"
 #include "pkg/testing/sim/expiry/clock_case.h"
 #include "pkg/testing/sim/gray/options.h"
 #include "pkg/testing/sim/sim_disk.h"
@@ -95,10 +94,9 @@ struct Scenario {
   int spare_servers = 0;  // of each group, meta's, too: on empty directories
   int proxies = 1;
   int clients_per_proxy = 2;
-  bool quiet = false;  // hardly any writes: time, too, stands still in the log
-  bool upgrades =
-      false;         // shard groups are founded by an earlier release; restarts upgrade servers
-  int pipeline = 1;  // commands that a client has under way at most
+  bool quiet = false;     // hardly any writes: time, too, stands still in the log
+  bool upgrades = false;  // all servers start on data from below the floor (floor/old_cluster.h)
+  int pipeline = 1;       // commands that a client has under way at most
   std::chrono::microseconds think{0};          // mean, between commands of a client
   std::chrono::microseconds apply_delay{200};  // at most, before a task of the apply role
   size_t value_bytes = 0;  // at least, of some SETs: more log for as many commands
@@ -132,20 +130,20 @@ struct Scenario {
   std::chrono::milliseconds move_gap{500};  // mean, between calls to meta
   server::MoverOptions mover;
 
-  bool queues = false;   // more clients push, and pop with blocking commands (queues.h)
+  bool queues = false;  // more clients push, and pop with blocking commands (queues.h)
+  // No engine may store the reply of a pop, so the run applies the logs again (replay/sent_log.h).
+  bool replays_logs() const { return queues && has_short_sessions(); }
   bool backups = false;  // they are taken, and restored at the end (backups.h); no seed draws it
 
   bool drawn = false;  // more clients draw from the whole command table (drawn/table_client.h)
   bool newer = false;  // they also draw the commands and options of kHoldLevel
   bool lulls = false;  // all clients pause twice for some seconds (drawn/lull.h)
   bool own_settings = false;  // a kv server draws local settings at each start
-  uint32_t old_level = 0;     // the newest apply level of the earlier release
+  uint32_t old_level = 0;     // the shard groups' feature version, with `upgrades`
 
   // The previous release bootstraps the cluster. Servers are upgraded and rolled back until meta
   // finalizes the upgrade (rollbacks/upgrade.h).
   bool rollbacks = false;
-  uint32_t previous_level =
-      shard::kRelease08.groups;  // the feature version of that release's groups
   std::optional<std::chrono::milliseconds> finalize_after;  // nullopt: only a call finalizes
 
   bool copies = false;  // more clients copy and rename a sorted set in steps (copies/copies.h)
@@ -154,7 +152,7 @@ struct Scenario {
   bool deliveries = false;
   bool has_deliveries() const { return deliveries && !flushes; }
 
-  bool leases = false;  // kv servers run with lease-reads, unless own settings or a release say no
+  bool leases = false;  // kv servers run with lease-reads, unless their own settings say no
 
   // Each clock fault takes a group's log time far ahead, and then puts its clocks right. No seed
   // draws this.
@@ -164,7 +162,7 @@ struct Scenario {
   // Unless it is kNone, clocks are wrong for long, and that client is the only one.
   ClockCase clock_case = ClockCase::kNone;
 
-  bool rounds = false;      // proxies run commands across groups; else they refuse them, as 0.5 did
+  bool rounds = false;      // proxies run commands across groups; else they cut or refuse them
   bool bank = false;        // more clients send such commands (loans/bank.h)
   bool conditions = false;  // some of their transfers use conditions of EXEC instead of WATCH
   // FLUSHALL is atomic only in each group, so it would break the bank's invariants.

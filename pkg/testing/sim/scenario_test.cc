@@ -104,7 +104,7 @@ TEST(ScenarioTest, ACourseNeedsACertainCluster) {
 TEST(ScenarioTest, BadTextIsRefused) {
   EXPECT_EQ(ErrorOf("seed"), "scenario: 'seed' is not NAME=VALUE");
   EXPECT_EQ(ErrorOf("seed=1 seed=2"), "scenario: 'seed=2' comes twice");
-  EXPECT_TRUE(ErrorOf("old-level=1000").starts_with("scenario: old-level must be below "));
+  EXPECT_EQ(ErrorOf("old-level=15"), "scenario: old-level must be below 15");
   EXPECT_EQ(ErrorOf("sed=1"), "scenario: there is no setting 'sed'");
   for (const char* word :
        {"seed=", "seed=-1", "seed=1x", "seed=18446744073709551616", "clients=x",

@@ -8,6 +8,7 @@
 
 #include "absl/time/time.h"
 #include "pkg/base/status.h"
+#include "pkg/shard/feature_versions.h"
 #include "pkg/testing/sim/expiry/clock_run.h"
 #include "pkg/testing/sim/gray/cases.h"
 #include "pkg/testing/sim/scenario.h"
@@ -120,7 +121,6 @@ void VisitSettings(Scenario& s, Visit visit) {
   visit("ttls", s.ttls);
   visit("clock-case", s.clock_case);
   visit("rollbacks", s.rollbacks);
-  visit("previous-level", s.previous_level);
   visit("finalize-after", s.finalize_after);
   VisitRescueSettings(s, visit);
   VisitGraySettings(s, visit);
@@ -269,13 +269,9 @@ absl::Status CheckGray(const Scenario& s) {
 
 // What a simulation cannot do without.
 absl::Status Check(const Scenario& s) {
-  if (s.old_level >= kv::kApplyLevel) {
+  if (s.old_level >= shard::kFloor.groups) {
     return absl::InvalidArgumentError(
-        fmt::format("scenario: old-level must be below {}", kv::kApplyLevel));
-  }
-  if (s.previous_level < shard::kRelease08.groups || s.previous_level >= kv::kApplyLevel) {
-    return absl::InvalidArgumentError(fmt::format("scenario: previous-level must be {} to {}",
-                                                  shard::kRelease08.groups, kv::kApplyLevel - 1));
+        fmt::format("scenario: old-level must be below {}", shard::kFloor.groups));
   }
   // The reported time is only as true as the clocks.
   if (s.rescue &&

@@ -4,7 +4,7 @@
 
 #include "pkg/base/outcome.h"
 #include "pkg/rpc/refusals.h"
-#include "pkg/shard/feature_versions.h"
+#include "pkg/testing/sim/floor/old_cluster.h"
 #include "pkg/testing/sim/server_call.h"
 
 namespace kdb::sim {
@@ -31,9 +31,12 @@ shardpb::StatusReply StatusReplyOf(const SimServer& server) {
     reply.set_role(std::string(member::RoleName(status.role)));
     reply.set_term(status.term);
   }
-  const uint64_t gid = server.identity().kind == datadir::ServerKind::kMeta ? 0 : 1;
-  // Servers before 0.9.0 do not report what they support.
-  if (!shard::Supports(gid, server.KnownLevel(), shard::kRelease09)) return reply;
+  if (server.awaits_old_data()) {
+    const bool leads = reply.member_id() == server.identity().birth->members(0).id();
+    reply.set_role(
+        std::string(member::RoleName(leads ? raft::Role::kLeader : raft::Role::kFollower)));
+    reply.set_term(OldCluster::kTerm);
+  }
   reply.set_known_apply_level(server.KnownLevel());
   if (server.kv() != nullptr) reply.set_apply_level(server.kv()->replica().apply_level());
   return reply;
@@ -114,7 +117,11 @@ rpc::AdminCalls::Replies<shardpb::StatusReply> SimAdmin::Status(
 
 absl::Status SimAdmin::OwnSlots(const std::string& address, const shardpb::OwnSlotsRequest& request,
                                 Timeout timeout, std::string* leader_hint) {
-  auto serve = [request](SimServer& server, const auto& answer) {
+  auto serve = [request, old = world_.old_cluster](SimServer& server, const auto& answer) {
+    if (server.awaits_old_data()) {
+      old->OwnSlots(request.gid(), ToOwnSlots(request));
+      return answer(shardpb::OwnSlotsReply());
+    }
     if (!server.leads()) return answer(rpc::NotLeader("the group", server.LeaderAddress()));
     const catalog::BirthCertificate& birth = server.member()->birth();
     if (birth.cluster_id() != request.cluster_id() || birth.gid() != request.gid()) {

@@ -58,7 +58,7 @@ absl::Status SimMember::Open() {
   KDB_ASSIGN_OR_RETURN(replica_, StartReplica(raft, ForReplica()));
   watch.Started(node().Status());
   keeper_ = std::make_unique<member::MemberKeeper>(ForKeeper(raft));
-  streams_.Open(group(), node(), replica_->fenced());
+  streams_.Open(group(), node(), replica_->fenced(), [this] { return feature_version(); });
   snapshots_->Open(group());
   return absl::OkStatus();
 }

@@ -48,6 +48,8 @@ class SimMember {
   raftnode::RaftNode& node() { return replica_->node(); }
   member::GroupView& group() { return replica_->group(); }
   bool leads() { return group().leadership().role == raft::Role::kLeader; }
+  // Returns the version in force, as far as this member knows.
+  virtual uint32_t feature_version() const = 0;
   // The catalog that it serves, if that is newer than `version`. UNAVAILABLE: it serves none.
   virtual absl::StatusOr<std::optional<catalog::Catalog>> NewerCatalog(uint64_t version) = 0;
 

@@ -36,7 +36,6 @@ class SimProxy final {
   testing::EndpointId endpoint() const { return endpoint_; }
   testing::SimExecutor& executor() { return *executor_; }
   routing::Router& router() { return *router_; }
-  const LinkWatch& link_watch() const { return link_watch_; }
   // They count over all lives.
   routing::RouterMetrics router_metrics() { return routing::RouterMetrics(metrics_); }
   // Only in scenarios with queues.

@@ -12,6 +12,7 @@
 #include "pkg/datadir/abandoned.h"
 #include "pkg/server/copies/copy_source.h"
 #include "pkg/shard/feature_versions.h"
+#include "pkg/testing/sim/floor/old_cluster.h"
 
 namespace kdb::sim {
 namespace {
@@ -57,6 +58,15 @@ absl::Status SimServer::Open() {
 void SimServer::Install(Release release) {
   if (std::exchange(release_, release) == release) return;
   world_.trace.Note(name_, "is {}", release == Release::kCurrent ? "upgraded" : "rolled back");
+  RestartIfRunning();
+}
+
+void SimServer::LeaveOldRelease() {
+  old_version_.reset();
+  RestartIfRunning();
+}
+
+void SimServer::RestartIfRunning() {
   if (!running_) return;
   Stop(End::kStop);
   Start();
@@ -66,7 +76,7 @@ absl::Status SimServer::AcceptBirth(const catalog::BirthCertificate& certificate
   if (!running_) return absl::UnavailableError("connection refused");
   absl::Status accepted =
       datadir::AcceptBirth(machine_.disk.files(), kDataDir, certificate, &identity_);
-  if (accepted.ok() && member_ == nullptr) accepted = StartMember();
+  if (accepted.ok() && member_ == nullptr && !awaits_old_data()) accepted = StartMember();
   if (!accepted.ok() && !absl::IsFailedPrecondition(accepted)) OnFatal(accepted);
   return accepted;
 }
@@ -129,17 +139,15 @@ MemberServices SimServer::Services() {
 }
 
 uint32_t SimServer::KnownLevel() const {
-  if (is_old()) return world_.scenario.old_level;
-  const shard::FeatureVersions known = release_ == Release::kPrevious
-                                           ? shard::ReleaseAtGroups(world_.scenario.previous_level)
-                                           : shard::kFinalized;
+  if (old_version_.has_value()) return *old_version_;
+  const shard::FeatureVersions known =
+      release_ == Release::kPrevious ? shard::kFloor : shard::kFinalized;
   return kind_ == datadir::ServerKind::kMeta ? known.meta : known.groups;
 }
 
-// In its first life, if it founded its group: who comes later is a learner first.
-bool SimServer::is_old() const {
-  return world_.scenario.upgrades && kind_ == datadir::ServerKind::kKv && life_ == 1 &&
-         identity_.birth.has_value() && identity_.self()->role() != catalog::Member::LEARNER;
+bool SimServer::awaits_old_data() const {
+  return world_.old_cluster != nullptr && world_.old_cluster->stands_in() &&
+         kind_ == datadir::ServerKind::kKv && identity_.birth.has_value();
 }
 
 void SimServer::Restart() {

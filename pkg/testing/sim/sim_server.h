@@ -33,6 +33,10 @@ class SimServer {
   // Restarts a running server if its release changes.
   void Install(Release release);
   Release release() const { return release_; }
+  // Its next members support only `version`, which is below the floor, whatever is installed.
+  void StayOld(uint32_t version) { old_version_ = version; }
+  // Ends that, and restarts a running server.
+  void LeaveOldRelease();
 
   // It stops, and starts no more until Return.
   void Dismantle();
@@ -80,8 +84,8 @@ class SimServer {
     return kind_ == datadir::ServerKind::kMeta ? As<MetaMember>() : nullptr;
   }
   bool leads() const { return member_ != nullptr && member_->leads(); }
-  // It runs an earlier release (Scenario::upgrades).
-  bool is_old() const;
+  // It was born, but OldCluster still stands in for its member.
+  bool awaits_old_data() const;
   // Returns the newest feature version that its release supports.
   uint32_t KnownLevel() const;
   std::string LeaderAddress() const;
@@ -99,6 +103,7 @@ class SimServer {
   }
   MemberServices Services();
   absl::Status Open();
+  void RestartIfRunning();
   absl::Status StartMember();
   absl::Status UpdateFence();
   void OnCatalog(const catalog::Catalog& catalog);
@@ -120,6 +125,7 @@ class SimServer {
   std::vector<std::shared_ptr<Connection>> connections_;
   uint64_t life_ = 0;
   Release release_ = world_.scenario.rollbacks ? Release::kPrevious : Release::kCurrent;
+  std::optional<uint32_t> old_version_;
   bool started_empty_ = false;
   bool running_ = false;
   bool powered_ = true;

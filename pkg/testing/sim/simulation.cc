@@ -5,9 +5,9 @@
 #include <memory>
 #include <optional>
 
-#include "pkg/base/apply_levels.h"
 #include "pkg/base/settled_clock.h"
 #include "pkg/pubsub/limits.h"
+#include "pkg/shard/feature_versions.h"
 #include "pkg/testing/sim/backups.h"
 #include "pkg/testing/sim/checks.h"
 #include "pkg/testing/sim/client.h"
@@ -22,6 +22,7 @@
 #include "pkg/testing/sim/expiry/clock_run.h"
 #include "pkg/testing/sim/expiry/ttl_client.h"
 #include "pkg/testing/sim/faults.h"
+#include "pkg/testing/sim/floor/old_cluster.h"
 #include "pkg/testing/sim/gray/overloads.h"
 #include "pkg/testing/sim/gray/sick_members.h"
 #include "pkg/testing/sim/keyspace_checks.h"
@@ -68,7 +69,6 @@ class Simulation {
   bool GoOnWithoutOne();
   bool ResumeProgress();
   bool RunLastingFault();
-  bool FinishUpgrade();
   bool LevelIsRaised();
   // Else a new member may never have all of a busy group (pkg/snapshot/FORMAT.md).
   bool LogIsHeld() const { return world_.scenario.replica.raft.log_hold_bytes >= (1 << 30); }
@@ -87,6 +87,7 @@ class Simulation {
   Report MakeReport() const;
 
   World world_;
+  const std::unique_ptr<OldCluster> old_cluster_;  // null without `upgrades`
   // Of the cluster's groups. They hear the answers that a stopping server gives.
   std::vector<std::unique_ptr<MemberChanges>> members_;
   Cluster cluster_;
@@ -116,6 +117,7 @@ class Simulation {
 
 Simulation::Simulation(const Scenario& scenario, bool print_trace)
     : world_(scenario, print_trace),
+      old_cluster_(scenario.upgrades ? std::make_unique<OldCluster>(world_) : nullptr),
       cluster_(world_),
       log_(world_),
       faults_(world_, cluster_, members_, clients_),
@@ -140,12 +142,12 @@ Simulation::Simulation(const Scenario& scenario, bool print_trace)
 
 Report Simulation::Run() {
   if (!Require(cluster_.Boot(), "the groups were not born")) return MakeReport();
+  if (old_cluster_ != nullptr) old_cluster_->StartGroups(cluster_, log_);
   for (const auto& members : members_) members->Start();
   for (const auto& proxy : cluster_.proxies()) proxy->Start();
   RunFaults();
   if (Require(GoOnWithoutOne(), "no progress while one machine is away") &&
       Require(ResumeProgress(), "no progress after all was healed") && RunLastingFault() &&
-      Require(FinishUpgrade(), "no progress during the upgrade") &&
       Require(!LogIsHeld() || EndChanges(), "a change of the members did not end under load") &&
       Require(EndMoves(), "a move did not end under load") &&
       Require(DrainClients(), "calls without an answer") && queues_.NoneSleeps() &&
@@ -197,6 +199,7 @@ void Simulation::RunFaults() {
   world_.loop.RunFor(scenario.fault_time);
   world_.loop.RunUntil([&] { return log_.done() >= scenario.calls; },
                        scenario.max_fault_time() - scenario.fault_time);
+  if (old_cluster_ != nullptr) old_cluster_->Finish();
   if (scenario.rollbacks) FinalizeUpgrade();
   done_in_faults_ = log_.done();
   moved_in_faults_ = world_.slots.moved();
@@ -301,26 +304,19 @@ bool Simulation::RunLastingFault() {
   return Require(probes_.EachIsAnswered(), "no progress after the lasting fault");
 }
 
-// Server by server, as people do it.
-bool Simulation::FinishUpgrade() {
-  for (SimServer* server : cluster_.servers()) {
-    if (!server->is_old()) continue;
-    server->Stop(End::kStop);
-    server->Start();
-    if (!probes_.EachIsAnswered()) return false;
-  }
-  return true;
-}
-
 // A member that lost its disk tells no level: it must have been replaced before.
 bool Simulation::LevelIsRaised() {
   auto raised = [this] {
-    return std::all_of(
-        cluster_.groups().begin() + 1, cluster_.groups().end(), [this](const auto& group) {
-          if (world_.IsRetired(group->gid())) return true;
-          const SimServer* leader = group->leader();
-          return leader != nullptr && leader->kv()->replica().apply_level() == kv::kApplyLevel;
-        });
+    // Old data stays at the floor, unless the timer has finalized the upgrade.
+    const uint32_t goal = old_cluster_ == nullptr
+                              ? kv::kApplyLevel
+                              : shard::ReleaseAtMeta(world_.catalog.apply_level()).groups;
+    return std::all_of(cluster_.groups().begin() + 1, cluster_.groups().end(),
+                       [&](const auto& group) {
+                         if (world_.IsRetired(group->gid())) return true;
+                         const SimServer* leader = group->leader();
+                         return leader != nullptr && leader->kv()->replica().apply_level() == goal;
+                       });
   };
   return world_.loop.RunUntil(raised, kProgressLimit);
 }
@@ -466,6 +462,9 @@ Report Simulation::MakeReport() const {
   report.whole_sets = copies_.reads();
   report.bank_transfers = bank_.transfers();
   if (upgrade_) report.upgrades = upgrade_->cases();
+  if (old_cluster_ != nullptr) {
+    report.upgrades.insert(old_cluster_->cases().begin(), old_cluster_->cases().end());
+  }
   report.cancels = scaler_.cancels();
   for (const std::string& row : table_clients_.succeeded()) report.rows.insert(row);
   return report;

@@ -44,7 +44,7 @@ struct Report {
   uint64_t tries_answered = 0;                 // scripts that needed no log
   uint64_t tries_logged = 0;                   // scripts that were tried as reads in vain
   std::map<std::string, uint64_t> rescues{};   // how often each case of a rescue came about
-  std::map<std::string, uint64_t> upgrades{};  // as Upgrade::cases
+  std::map<std::string, uint64_t> upgrades{};  // the cases of Upgrade and OldCluster
   std::map<std::string, uint64_t> standbys{};  // as World has them
   double simulated_seconds = 0;
   std::set<std::string> rows{};  // of the command table, that have succeeded

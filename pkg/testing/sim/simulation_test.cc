@@ -5,6 +5,7 @@
 
 #include <regex>
 
+#include "pkg/shard/feature_versions.h"
 #include "pkg/testing/sim/traffic.h"
 #include "pkg/testing/sim/world.h"
 
@@ -163,6 +164,23 @@ TEST(SimulatedUpgradeTest, ACallFinalizesDespiteACrashOfMeta) {
   EXPECT_GT(cases["calls refused"], 0u);
   EXPECT_GT(cases["crashes of meta during its raise"], 0u);
   EXPECT_EQ(cases["finalized by a call"], 6u);
+}
+
+TEST(SimulatedUpgradeTest, OldDataOfEveryVersionReachesTheFloor) {
+  std::map<std::string, uint64_t> cases;
+  Scenario scenario = *Scenario::Parse(
+      "upgrades=1 rounds=1 shards=2 think=60ms faults=kill gap=1s time=4s calls=10");
+  for (uint32_t version = 0; version < shard::kFloor.groups; ++version) {
+    scenario.seed = scenario.old_level = version;
+    const Report report = sim::Run(scenario, false);
+    EXPECT_EQ(report.problems, std::vector<std::string>()) << version;
+    for (const auto& [what, count] : report.upgrades) cases[what] += count;
+  }
+  EXPECT_GT(cases["raised without a member"], 0u);
+  EXPECT_GT(cases["raised beside an old member"], 0u);
+  EXPECT_GT(cases["crashes during the raise to the floor"], 0u);
+  EXPECT_GT(cases["requests refused below the floor"], 0u);
+  EXPECT_EQ(TraceOf(scenario), TraceOf(scenario));
 }
 
 TEST(SimulatedBackupTest, RestoresTheMiddleOfACopy) {

@@ -196,7 +196,6 @@ absl::Status SlotWatch::Written(uint64_t gid, const storage::Reader& state,
   }
   if (freezes) CheckHandovers(gid);
   group.applied = system.applied_index;
-  group.level = system.apply_level;
   group.book = std::move(book);
   ++writes_;
   return on_newer ? on_newer(gid, state, changed) : absl::OkStatus();
@@ -306,12 +305,6 @@ uint64_t SlotWatch::EpochInCatalog(shard::Slot slot) const {
     if (range.first() <= slot && slot <= range.last()) return range.epoch();
   }
   return 0;
-}
-
-int SlotWatch::groups_that_move() const {
-  return static_cast<int>(std::count_if(groups_.begin(), groups_.end(), [](const auto& group) {
-    return group.second.level >= kMoveLevel;
-  }));
 }
 
 bool SlotWatch::MatchesCatalog() const {

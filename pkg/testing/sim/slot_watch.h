@@ -56,8 +56,6 @@ class SlotWatch {
 
   // The rev at which the slot has last lost a key of database 0, in any group. 0: it never has.
   uint64_t NewestDeletion(shard::Slot slot) const { return deletions_[slot]; }
-  // How many groups can move slots, by their apply level.
-  int groups_that_move() const;
   // Newer states of any group.
   uint64_t writes() const { return writes_; }
   // Changes of a slot's owner.
@@ -90,7 +88,6 @@ class SlotWatch {
   };
   struct Group {
     uint64_t applied = 0;
-    uint32_t level = 0;
     kv::LoanBook book;
     std::vector<Seen> slots = std::vector<Seen>(shard::kSlots);
   };

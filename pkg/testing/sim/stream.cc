@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "pkg/testing/sim/floor/floor_checks.h"
 #include "pkg/testing/sim/sim_server.h"
 #include "pkg/wire/batch.h"
 
@@ -12,6 +13,11 @@ constexpr std::chrono::milliseconds kTellLevelEvery{100};
 
 std::function<void(routing::ShardLinkHandler&)> LeaderChanged(std::string leader) {
   return [leader = std::move(leader)](routing::ShardLinkHandler& h) { h.OnLeaderChanged(leader); };
+}
+
+// A batch without ops only asks for the feature version.
+bool HasResults(std::string_view batch_reply) {
+  return !wire::DecodeBatchReply(batch_reply).value().results.empty();
 }
 
 void CountSteps(World& world, std::string_view batch_reply) {
@@ -41,6 +47,7 @@ void Stream::SendWrite(std::string batch) {
     server::KvReplica& replica = server.kv()->replica();
     replica.Write(batch, [self, &server, &replica](absl::StatusOr<Payload> reply) {
       if (!reply.ok()) return self->ToProxy(LeaderChanged(server.LeaderAddress()));
+      CheckAnswer(self->world(), server, [&] { return HasResults(reply->view()); });
       if (self->world().scenario.copies) CountSteps(self->world(), reply->view());
       // A reply may be trimmed before any engine has stored it.
       if (self->world().scenario.queues) self->world().elements.Logged(reply->view());
@@ -56,8 +63,9 @@ void Stream::SendWrite(std::string batch) {
 void Stream::SendRead(uint64_t id, std::string batch) {
   ToReplica([self = Self(), id, batch = std::move(batch)](SimServer& server) {
     server::KvReplica& replica = server.kv()->replica();
-    replica.Read(batch, id, [self, &replica](absl::StatusOr<Payload> reply) {
+    replica.Read(batch, id, [self, &server, &replica](absl::StatusOr<Payload> reply) {
       if (!reply.ok()) return;  // the server is going, and the stream with it
+      CheckAnswer(self->world(), server, [&] { return HasResults(reply->view()); });
       self->TellApplyLevel(replica.apply_level());
       self->ToProxy([reply = *std::move(reply)](routing::ShardLinkHandler& h) {
         h.OnReadReply(reply.view());
@@ -72,6 +80,7 @@ void Stream::OpenSession(uint64_t request_id) {
     replica.OpenSession(
         [self, &server, &replica, request_id](absl::StatusOr<kv::OpenedSession> session) {
           self->TellApplyLevel(replica.apply_level());
+          CheckAnswer(self->world(), server, [&] { return session.ok(); });
           if (session.ok()) {
             return self->ToProxy([request_id, opened = *session](routing::ShardLinkHandler& h) {
               h.OnSessionOpened(request_id, opened.session, opened.log_time_ms);
@@ -88,10 +97,7 @@ void Stream::OpenSession(uint64_t request_id) {
 void Stream::TellApplyLevel(uint32_t level) {
   if (level == told_level_) return;
   told_level_ = level;
-  ToProxy([self = Self(), level](routing::ShardLinkHandler& h) {
-    self->on_level(level);
-    h.OnApplyLevel(level);
-  });
+  ToProxy([level](routing::ShardLinkHandler& h) { h.OnApplyLevel(level); });
 }
 
 void Stream::WatchApplyLevel(SimServer& server) {

@@ -27,9 +27,8 @@ class Stream final : public Connection {
 
   void Announce(const std::string& leader) override;
 
-  // These run just before the handler gets any answer, or the group's feature version.
+  // These run just before the handler gets any answer.
   std::function<void()> on_answer = [] {};
-  std::function<void(uint32_t)> on_level = [](uint32_t /*level*/) {};
   // This one runs after on_answer, with the reply to a batch of writes.
   std::function<void(std::string_view)> on_write_reply = [](std::string_view /*reply*/) {};
 

@@ -19,9 +19,6 @@ class StreamLinks::Link final : public routing::ShardLink {
     stream_->on_write_reply = [watch = owner_.watch_, gid](std::string_view reply) {
       watch->NoteWriteReply(gid, reply);
     };
-    stream_->on_level = [watch = owner_.watch_, gid](uint32_t level) {
-      watch->NoteLevel(gid, level);
-    };
   }
   ~Link() override {
     stream_->Abandon();

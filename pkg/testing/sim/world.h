@@ -41,6 +41,7 @@ inline constexpr testing::EndpointId kDesk = kFirstProxy - 1;  // calls to meta 
 // Servers from this number on run on a copy of a member's disk.
 inline constexpr testing::EndpointId kFirstDiskCopy = 9000;
 
+class OldCluster;
 class SimServer;
 
 struct Volume {
@@ -120,6 +121,7 @@ struct World {
   std::set<testing::EndpointId> uninformed;    // these processes get no catalog
   std::set<testing::EndpointId> lose_entries;  // their messages with proposals are lost
   GossipRoutes gossip;
+  OldCluster* old_cluster = nullptr;     // null unless the servers start on old data
   std::set<uint64_t> first_meta_ids{0};  // each meta group's member ids start at one of these
   // Sees every message between members as it is sent, and from where.
   std::function<void(testing::EndpointId, const raft::Message&)> on_sent;

@@ -10,15 +10,11 @@ size_t AnySize(Random& random, std::initializer_list<size_t> sizes) {
 }
 
 // The wide MSETs of moves and the large keys of queues and of the bank must fit, and so must a
-// worker's pending entries. Below kDigestLevel, replicas stay equal only while one expiry step is
-// smaller than op-memory (server::Expiry).
+// worker's pending entries.
 size_t LeastOpMemory(const Scenario& scenario) {
   if (scenario.queues) return 16 << 20;
   if (scenario.has_bank() || scenario.rescue) return 1 << 20;
-  if (scenario.has_deliveries()) return 256 << 10;
-  const bool has_old_steps = scenario.upgrades && scenario.old_level >= kStreamLevel;
-  // An earlier release copies a set at once.
-  if (scenario.moves || has_old_steps || (scenario.copies && scenario.upgrades)) return 256 << 10;
+  if (scenario.has_deliveries() || scenario.moves) return 256 << 10;
   return scenario.copies ? 32 << 10 : 0;
 }
 

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <chrono>
 
-#include "pkg/shard/feature_versions.h"
 #include "pkg/wire/batch.h"
 
 namespace kdb::sim {
@@ -43,19 +42,6 @@ void LinkWatch::NoteWriteReply(uint64_t gid, std::string_view reply) {
     last.full |= has_run && result.code == wire::ResultCode::kDeferred;
     has_run |= wire::IsReply(result.code);
   }
-}
-
-// A new proxy may first ask a follower that has not applied the upgrade yet.
-void LinkWatch::NoteLevel(uint64_t gid, uint32_t level) {
-  uint32_t& known = groups_[gid].level;
-  known = std::max(known, level);
-  if (known < shard::kRelease08.groups) world_.troubles.upgraded_since.reset();
-}
-
-bool LinkWatch::IsBehind(uint64_t gid, uint32_t level) const {
-  const auto group = groups_.find(gid);
-  return group != groups_.end() && group->second.answered_at != Troubles::Time(0) &&
-         group->second.level < level;
 }
 
 }  // namespace kdb::sim

@@ -1,5 +1,5 @@
 // Watches the command streams of one proxy. It notes in World::troubles when commands wait behind
-// full batches, and knows which feature versions the servers have sent to the proxy.
+// full batches.
 #pragma once
 
 #include <array>
@@ -24,12 +24,8 @@ class LinkWatch {
   void NoteAnswer(uint64_t gid) { groups_[gid].answered_at = world_.loop.Now(); }
   // `reply` is a wire::BatchReply.
   void NoteWriteReply(uint64_t gid, std::string_view reply);
-  void NoteLevel(uint64_t gid, uint32_t level);
   // The proxy has died.
   void Forget() { groups_.clear(); }
-
-  // Whether a server of this group has answered the proxy, but none with `level` or more.
-  bool IsBehind(uint64_t gid, uint32_t level) const;
 
  private:
   struct Batch {
@@ -39,7 +35,6 @@ class LinkWatch {
   struct Group {
     std::array<Batch, 2> last = {};  // by Direction
     Troubles::Time answered_at{0};
-    uint32_t level = 0;  // the highest that the proxy has got
   };
 
   World& world_;

@@ -1,11 +1,9 @@
 #include "pkg/testing/sim/excuses/trouble_watch.h"
 
 #include <algorithm>
-#include <set>
 #include <utility>
 
 #include "pkg/base/settled_clock.h"
-#include "pkg/shard/feature_versions.h"
 #include "pkg/testing/sim/kv_member.h"
 
 namespace kdb::sim {
@@ -17,7 +15,7 @@ constexpr std::chrono::milliseconds kHealthyApply{100};
 // double while an outage lasts, so the length of the outage comes on top, up to their limits.
 constexpr std::chrono::milliseconds kSearchTime{2500};
 constexpr std::chrono::seconds kLongestBackoff{10};
-// Below kClockLevel, a cross-shard transaction fails from a difference of one second.
+// From a difference of one second, cross-shard transactions convert times.
 constexpr int64_t kInStepMs = 900;
 
 void NoteSince(bool holds, Troubles::Time now, std::optional<Troubles::Time>& since) {
@@ -35,11 +33,6 @@ void TroubleWatch::Look() {
   NoteService(all_serve);
   const Time now = world_.loop.Now();
   if (IsHindered()) world_.troubles.NoteHindrance(now);
-  // A proxy learns of a new feature version from the leader, so only once the groups serve.
-  NoteLevels();
-  NoteSince(IsUpgraded(), now, raised_since_);
-  const bool known = raised_since_ && world_.troubles.served_at >= *raised_since_ + kSearchTime;
-  NoteSince(known && ProxiesHaveLevels(), now, world_.troubles.upgraded_since);
   if (!world_.scenario.Has(Fault::kClock)) return;
   // The replicated clock "ignores jumps that last under 5 seconds", also the jump back to the right
   // time. The groups do not follow at the same moment, so the last one gets as much time again.
@@ -88,33 +81,6 @@ void TroubleWatch::NoteService(bool all_serve) {
 bool TroubleWatch::IsHindered() const {
   return outage_since_.has_value() || !world_.catalog.moves().empty() ||
          !std::ranges::all_of(cluster_.servers(), &SimServer::running);
-}
-
-// A leader that has just restarted may not have applied its whole log yet.
-void TroubleWatch::NoteLevels() {
-  for (const auto& group : cluster_.groups()) {
-    if (group->gid() == 0) continue;
-    uint32_t& level = levels_[group->gid()];
-    const SimServer* leader = group->leader();
-    if (leader != nullptr) level = std::max(level, leader->kv()->replica().apply_level());
-  }
-}
-
-bool TroubleWatch::IsUpgraded() const {
-  std::set<uint32_t> levels;
-  for (const ServerGroup* group : ShardGroups()) levels.insert(levels_.at(group->gid()));
-  return levels.size() == 1 && *levels.begin() >= shard::kRelease08.groups;
-}
-
-// A proxy without commands for a group may have no stream to it.
-bool TroubleWatch::ProxiesHaveLevels() const {
-  return std::ranges::none_of(world_.catalog.slots(), [this](const catalog::SlotRange& range) {
-    const auto level = levels_.find(range.gid());
-    return level != levels_.end() &&
-           std::ranges::any_of(cluster_.proxies(), [&](const auto& proxy) {
-             return proxy->link_watch().IsBehind(range.gid(), level->second);
-           });
-  });
 }
 
 // One wrong clock in a group is no excuse, unless the group may have had a single voter.

@@ -1,4 +1,4 @@
-// Notes the cluster's outages, unequal feature versions and unequal clocks in World::troubles.
+// Notes the cluster's outages and unequal clocks in World::troubles.
 #pragma once
 
 #include <cstdint>
@@ -34,21 +34,16 @@ class TroubleWatch {
   bool ReachesProxies(const SimServer& leader) const;
   void NoteService(bool all_serve);
   bool IsHindered() const;
-  void NoteLevels();
-  bool IsUpgraded() const;
-  bool ProxiesHaveLevels() const;
   bool ClocksAreInStep() const;
   std::vector<const ServerGroup*> ShardGroups() const;
 
   World& world_;
   const Cluster& cluster_;
-  std::map<uint64_t, Goal> goals_;       // by group
-  std::map<uint64_t, uint32_t> levels_;  // by group; 0 until it has had a leader
+  std::map<uint64_t, Goal> goals_;  // by group
   Time looked_at_{0};
   // An outage lasts until the proxies have had the time to recover from it.
   std::optional<Time> outage_since_ = Time(0);
   Time served_since_{0};
-  std::optional<Time> raised_since_;
   Time clocks_parted_at_{0};
 };
 

@@ -34,10 +34,6 @@ bool Troubles::ExcusesSilence(const Scenario& scenario, Time began, std::string_
   return spare.HadBacklogSince(began) && spare.Since(began) < kSpareTime;
 }
 
-bool Troubles::ExcusesUpgrade(Time began, std::string_view error) const {
-  return Mentions(error, "is not available yet") && BeganBefore(began, upgraded_since);
-}
-
 bool Troubles::ExcusesSkew(const Scenario& scenario, Time began, std::string_view error) const {
   if (!scenario.Has(Fault::kClock) || !Mentions(error, "clocks")) return false;
   if (!BeganBefore(began, in_step_since)) look_again();
@@ -45,10 +41,7 @@ bool Troubles::ExcusesSkew(const Scenario& scenario, Time began, std::string_vie
 }
 
 bool Troubles::ExcusesRefusal(const Scenario& scenario, Time began, std::string_view error) const {
-  const bool too_old = Mentions(error, "the upgrade of one is not finished") ||
-                       Mentions(error, "belongs to another shard group; nothing was");
-  return (too_old && BeganBefore(began, upgraded_since)) || ExcusesSkew(scenario, began, error) ||
-         (!scenario.rounds && Mentions(error, "CROSSSLOT "));
+  return ExcusesSkew(scenario, began, error) || (!scenario.rounds && Mentions(error, "CROSSSLOT "));
 }
 
 }  // namespace kdb::sim

@@ -45,16 +45,14 @@ struct Troubles {
   // "Commands see a failover or a restart of a kv server as a short delay, not as an error."
   // But "a busy or dead shard group delays only the connections that use it".
   bool ExcusesSilence(const Scenario& scenario, Time began, std::string_view error) const;
-  // "A command that needs a higher version gets `-ERR ... is not available yet`."
-  bool ExcusesUpgrade(Time began, std::string_view error) const;
   // "Cross-shard transactions fail while the groups' clocks differ by over 2.5 s."
   bool ExcusesSkew(const Scenario& scenario, Time began, std::string_view error) const;
-  // The last two, for a command across groups. Such a command was not executed.
+  // That, or a refusal by a proxy without cross-shard transactions. Such a command was not
+  // executed.
   bool ExcusesRefusal(const Scenario& scenario, Time began, std::string_view error) const;
   // Any of these.
   bool Excuses(const Scenario& scenario, Time began, std::string_view error) const {
-    return ExcusesSilence(scenario, began, error) || ExcusesUpgrade(began, error) ||
-           ExcusesRefusal(scenario, began, error);
+    return ExcusesSilence(scenario, began, error) || ExcusesRefusal(scenario, began, error);
   }
 
   // The newest time at which all shard groups served, and all proxies had had the time to find
@@ -64,9 +62,6 @@ struct Troubles {
   Time hindered_until{0};
   std::optional<Time> proxy_died_at;
   Time slowed_until{0};  // by the network's weather or a slow disk
-  // Since then, all shard groups have had one feature version, which has all commands. The
-  // proxies have had the time to learn that.
-  std::optional<Time> upgraded_since;
   // Since then, the clocks and the log times of all shard groups have agreed.
   std::optional<Time> in_step_since;
   // Has the watches look at once. Log times may have parted since their last look.

@@ -142,10 +142,8 @@ TEST_F(TroublesTest, AFullLogEntryIsABacklogOnlyOnASlowNetwork) {
   EXPECT_TRUE(waits({ResultCode::kReply, ResultCode::kDeferred}, milliseconds(100)));
 }
 
-TEST_F(TroublesTest, ACommandIsTooNewOnlyBeforeTheUpgradeHasEnded) {
-  const Troubles::Time before = Pass(seconds(10));
-  EXPECT_TRUE(world_.troubles.ExcusesUpgrade(before, kTooNew));
-  EXPECT_FALSE(world_.troubles.ExcusesUpgrade(world_.loop.Now(), kTooNew));
+TEST_F(TroublesTest, NoFeatureVersionIsAnExcuse) {
+  EXPECT_FALSE(world_.troubles.Excuses(world_.scenario, Troubles::Time(0), kTooNew));
 }
 
 TEST_F(TroublesTest, OnlyAGroupsMajorityOfWrongClocksIsAnExcuse) {

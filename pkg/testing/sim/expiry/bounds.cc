@@ -68,7 +68,7 @@ milliseconds ExpiryBounds::Skew(Time from, Time until) const {
 }
 
 ExpiryBounds::Time ExpiryBounds::Earliest(const TtlWrite& write, Time until) const {
-  if (!promised_since || write.sent < *promised_since) return write.sent;
+  if (!watched) return write.sent;
   until += kNotedWithin;
   const Way way = WayOf(write, until);
   // A lag cuts only the TTLs that a group gets while it lags.
@@ -94,8 +94,7 @@ ExpiryBounds::Time ExpiryBounds::Latest(const TtlWrite& write, Time until) const
 milliseconds ExpiryBounds::Shift(const TtlWrite& write, Time until) const {
   until += kNotedWithin;
   const milliseconds skew = Skew(write.sent, until);
-  const bool promised = promised_since && write.sent >= *promised_since;
-  if (promised && skew <= kUnconvertedSkew) return milliseconds(0);
+  if (watched && skew <= kUnconvertedSkew) return milliseconds(0);
   return std::chrono::ceil<milliseconds>(write.carried) +
          (1 + WayOf(write, until).crossings) * (skew + kLateness);
 }

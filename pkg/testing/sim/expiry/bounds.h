@@ -77,8 +77,7 @@ struct ExpiryBounds {
   // Returns how far a distant absolute expiry time may have moved.
   std::chrono::milliseconds Shift(const TtlWrite& write, Time until) const;
 
-  // Since then, all shard groups have had feature version 15.
-  std::optional<Time> promised_since;
+  bool watched = false;  // by a BoundsWatch
   std::map<uint64_t, Group> groups;
   std::map<shard::Slot, Timeline> owners;  // by the catalog, which follows a handover
   bool slots_move = false;

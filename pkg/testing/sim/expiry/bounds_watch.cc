@@ -4,13 +4,11 @@
 #include <cmath>
 
 #include "pkg/base/settled_clock.h"
-#include "pkg/shard/feature_versions.h"
+#include "pkg/testing/sim/floor/old_cluster.h"
 
 namespace kdb::sim {
 namespace {
 
-// Outcomes and seals of the version before may still be on their way for so long.
-constexpr std::chrono::seconds kOldEntriesTime{5};
 constexpr int64_t kFailoverDelayMs = 1000;
 
 int64_t ErrorOfClock(SimServer& server) { return server.machine().clock.AheadMs(); }
@@ -31,6 +29,8 @@ void BoundsWatch::Look() {
     const auto [entry, is_new] = groups_.try_emplace(servers->gid());
     Group& group = entry->second;
     if (is_new) {
+      // The first leader on old data takes over from another one, and has no anchor.
+      if (world_.old_cluster != nullptr) group.term = OldCluster::kTerm;
       group.most = group.followed = {error_ms, error_ms};
       for (const auto& server : servers->servers()) {
         machines_[server->endpoint()].errors = group.most;
@@ -44,7 +44,7 @@ void BoundsWatch::Look() {
   }
   const Timeline::Time now = world_.loop.Now();
   world_.expiry.skew_ms.Set(now, all.value_or(Range()).width() + std::llround(drift_ms));
-  NoteVersions();
+  world_.expiry.watched = true;
   NoteOwners();
   looked_at_ = now;
 }
@@ -60,7 +60,7 @@ void BoundsWatch::LookAt(const ServerGroup& servers, Group& group) {
     machine.jumped_forward |= step > SettledClock::kMaxStep;
     const bool rebooted =
         std::exchange(machine.power_losses, server->power_losses()) != server->power_losses();
-    if (rebooted || !server->identity().birth || server->KnownLevel() < kv::kApplyLevel) {
+    if (rebooted || !server->identity().birth) {
       machine.anchored = false;
       machine.anchored_after.reset();
     }
@@ -75,7 +75,6 @@ void BoundsWatch::LookAt(const ServerGroup& servers, Group& group) {
     }
     NoteLag(servers, all, group, bounds.lag_ms);
     NoteAnchors(servers, *leader);
-    group.level = std::max(group.level, leader->kv()->replica().apply_level());
   }
   const Timeline::Time now = world_.loop.Now();
   group.followed.Add(group.most);
@@ -166,24 +165,11 @@ void BoundsWatch::NoteAnchors(const ServerGroup& servers, const SimServer& leade
     Machine& machine = machines_[server->endpoint()];
     machine.life_under_leader = server->life();
     if (machine.anchored || server->member() == nullptr) continue;
-    if (leader.KnownLevel() < kv::kApplyLevel) {
-      machine.anchored_after.reset();
-    } else if (machine.anchored_after) {
+    if (machine.anchored_after) {
       machine.anchored = server->member()->node().Status().applied > *machine.anchored_after;
     } else {
       machine.anchored_after = leader.member()->node().Status().last_index + 1;
     }
-  }
-}
-
-void BoundsWatch::NoteVersions() {
-  const auto keeps_promise = [this](const auto& group) {
-    return group.second.level > shard::kRelease09.groups || world_.IsRetired(group.first);
-  };
-  if (world_.expiry.promised_since || !std::ranges::all_of(groups_, keeps_promise)) return;
-  world_.expiry.promised_since = world_.loop.Now();
-  if (world_.scenario.upgrades || world_.scenario.rollbacks) {
-    *world_.expiry.promised_since += kOldEntriesTime;
   }
 }
 

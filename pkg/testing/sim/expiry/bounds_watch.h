@@ -1,5 +1,5 @@
 // Notes in World::expiry all that the promise about TTLs depends on: each group's own clocks, the
-// leaders without an anchor, the feature versions, and the owners of slots.
+// leaders without an anchor, and the owners of slots.
 #pragma once
 
 #include <cstdint>
@@ -46,7 +46,6 @@ class BoundsWatch {
     double drift_ms = 0;
     raft::Term term = 0;
     int64_t failovers = 0;
-    uint32_t level = 0;
   };
 
   void LookAt(const ServerGroup& servers, Group& group);
@@ -57,7 +56,6 @@ class BoundsWatch {
   void NoteAnchors(const ServerGroup& servers, const SimServer& leader);
   void AddMajority(const ServerGroup& servers, const std::vector<raft::NodeId>& voters,
                    Range& most) const;
-  void NoteVersions();
   void NoteOwners();
 
   World& world_;

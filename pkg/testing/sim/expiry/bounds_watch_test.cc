@@ -46,7 +46,7 @@ class BoundsWatchTest : public ::testing::Test {
 };
 
 TEST_F(BoundsWatchTest, OnlyMostClocksOfAGroupCount) {
-  EXPECT_TRUE(world_.expiry.promised_since.has_value());
+  EXPECT_TRUE(world_.expiry.watched);
   Server(0).machine().clock.JumpWall(9000);
   Pass(std::chrono::seconds(1));
   EXPECT_EQ(Most(GroupBounds(1).moved_ms), 0);

@@ -47,7 +47,6 @@ class ClockRun {
   void Jump(SimServer& server, milliseconds by);
   // It is the same minority of each group every time.
   void StepMinorities();
-  void UpgradeServers();
   bool AwaitSightings();
   ServerGroup& AnyShardGroup();
 
@@ -132,7 +131,6 @@ void ClockRun::RunSlowMember() {
 void ClockRun::RunGroupAhead() {
   if (world_.scenario.moves) scaler_.Start();
   faults_.Start();
-  UpgradeServers();
   Pass(world_.scenario.fault_time);
 }
 
@@ -140,7 +138,6 @@ void ClockRun::RunSteps() {
   if (world_.scenario.moves) scaler_.Start();
   faults_.Start();
   StepMinorities();
-  UpgradeServers();
   for (int turn = 0; turn < 2; ++turn) {
     if (random_.OneIn(3)) client_.Stop();
     Pass(Between(seconds(1), seconds(6)));
@@ -152,7 +149,6 @@ void ClockRun::RunSteps() {
 
 void ClockRun::RunOutage() {
   for (const auto& calls : cluster_.operators()) calls->Stop();
-  UpgradeServers();
   for (int turn = 0; turn < 2; ++turn) {
     if (random_.OneIn(3)) StepMinorities();
     Pass(Between(seconds(2), seconds(7)));
@@ -199,15 +195,6 @@ void ClockRun::StepMinorities() {
   }
 }
 
-void ClockRun::UpgradeServers() {
-  for (SimServer* server : cluster_.servers()) {
-    if (!server->is_old()) continue;
-    server->Stop(End::kStop);
-    server->Start();
-    Pass(Between(milliseconds(100), seconds(1)));
-  }
-}
-
 bool ClockRun::AwaitSightings() {
   const size_t goal = client_.sightings() + kLastSightings;
   for (seconds left = kProgressLimit; left.count() > 0 && client_.sightings() < goal; --left) {
@@ -226,7 +213,7 @@ Scenario FitToClockCase(Scenario s) {
   Random random(~s.seed);
   const ClockCase kind = s.clock_case;
   s.quiet = s.flushes = s.queues = s.drawn = s.newer = s.lulls = s.copies = s.cold = false;
-  s.bank = s.order = s.rollbacks = s.deliveries = s.router.strict_order = false;
+  s.bank = s.order = s.upgrades = s.rollbacks = s.deliveries = s.router.strict_order = false;
   s.ttls = s.rounds = true;
   s.metas = 1;
   s.spare_servers = s.empty_shards = 0;
@@ -241,8 +228,6 @@ Scenario FitToClockCase(Scenario s) {
   const bool needs_minority = kind == ClockCase::kSlowMember || kind == ClockCase::kSteps;
   s.servers = 3;
   if (random.OneIn(4)) s.servers = needs_minority ? 5 : 1;
-  s.upgrades = kind != ClockCase::kSlowMember && random.OneIn(5);
-  s.old_level = shard::kRelease09.groups;
   // An idle group must log nothing for long.
   s.replica.hash_check.every = server::KvReplicaOptions().hash_check.every;
   return s;

@@ -17,7 +17,7 @@ using ::testing::IsEmpty;
 class TtlJudgeTest : public ::testing::Test {
  protected:
   TtlJudgeTest() {
-    bounds_.promised_since = seconds(0);
+    bounds_.watched = true;
     bounds_.owners[1].Set(seconds(0), 1);
     bounds_.owners[2].Set(seconds(0), 2);
   }
@@ -75,8 +75,8 @@ TEST_F(TtlJudgeTest, ACrossingMayPad) {
   EXPECT_THAT(Judge({Missing(29'940)}), HasSubstr("too early"));
 }
 
-TEST_F(TtlJudgeTest, NoValueComesBackEvenBeforeThePromise) {
-  bounds_.promised_since = seconds(11);
+TEST_F(TtlJudgeTest, NoValueComesBackEvenWithoutBounds) {
+  bounds_.watched = false;
   EXPECT_THAT(Judge({Missing(12'000)}), IsEmpty());
   EXPECT_THAT(Judge({Missing(12'000), Present(12'001)}), HasSubstr("has come back"));
 }

@@ -26,8 +26,8 @@ bool IsSourceMissing(const resp::Reply& reply) {
 
 // The other clients judge whether the faults excuse such errors.
 bool ComesFromFaults(std::string_view error) {
-  for (const char* text : {"TIMEOUT ", "UNKNOWN ", "CROSSSLOT ", "is not available yet", "clocks",
-                           "upgrade", "another shard group", "had to start again", "op-memory"}) {
+  for (const char* text : {"TIMEOUT ", "UNKNOWN ", "CROSSSLOT ", "clocks", "another shard group",
+                           "had to start again", "op-memory"}) {
     if (Mentions(error, text)) return true;
   }
   return false;

@@ -47,8 +47,6 @@ constexpr GrayCase kGrayCases[] = {
     {Course::kTwo, Ailment::kHungReads},
     {Course::kOneDown},
     {Course::kOneDown, Ailment::kHungApply},
-    {Course::kOldPeers},
-    {Course::kOldPeers, Ailment::kHungSync},
     {Course::kAll},
     {.course = Course::kAll, .delay_ms = 1200},
     {Course::kAll, Ailment::kSlowSyncs, GrayCase::kShardOfOne, 1200},

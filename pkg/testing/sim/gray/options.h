@@ -25,7 +25,6 @@ enum class Course {
   kFollower,   // a follower falls sick, and then leadership moves
   kTwo,        // the leader and a follower fall sick
   kOneDown,    // the leader falls sick while a follower is down
-  kOldPeers,   // the leader falls sick, and its peers send no vitals, as in release 0.8.0
   kAll,        // all members fall sick, and then the leader crashes
   kFollows,    // each member is sick while it leads
   kFlaps,      // one member's sickness comes and goes
@@ -38,8 +37,8 @@ enum class Course {
 };
 // In the order of Course.
 inline constexpr std::string_view kCourseNames[] = {
-    "leader", "follower", "two",  "one-down", "old-peers", "all",      "follows",
-    "flaps",  "noise",    "copy", "no-meta",  "storm",     "overload", "dead-group"};
+    "leader", "follower", "two",     "one-down", "all",      "follows",   "flaps",
+    "noise",  "copy",     "no-meta", "storm",    "overload", "dead-group"};
 
 struct GrayOptions {
   Course course = Course::kLeader;

@@ -55,10 +55,6 @@ void SickMembers::RunCourse() {
     case Course::kOneDown:
       AnyFollower().Stop(End::kPowerOff);
       return RunSickLeader();
-    case Course::kOldPeers:
-      ward_.SetSick(*leader_, true);
-      CheckServes(kSteadyTime);
-      return CheckChanges(options_.ailment == Ailment::kHungSync ? 1 : 0);
     case Course::kFollower:
       return RunSickFollower();
     case Course::kAll:

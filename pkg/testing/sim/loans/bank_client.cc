@@ -64,15 +64,6 @@ void BankClient::Transaction(const std::vector<Words>& commands,
                                     order_, Await(std::move(shown), std::move(then)));
 }
 
-bool BankClient::AllGroupsHave(uint32_t level) const {
-  const routing::Router& router = proxy_.router();
-  for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
-    const uint64_t gid = router.OwnerOf(slot);
-    if (gid == 0 || router.ViewOf(gid).level < level) return false;
-  }
-  return true;
-}
-
 // `then` runs in a task of its own, because it may submit more.
 routing::ReplyDone BankClient::Await(std::string shown, Then then) {
   ++under_way_;

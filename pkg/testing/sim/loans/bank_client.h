@@ -36,8 +36,6 @@ class BankClient : public QueueUser {
   void Transaction(const std::vector<Words>& commands, std::vector<routing::WatchedKey> watches,
                    Then then);
 
-  // Whether the proxy knows that all groups with slots have this feature version.
-  bool AllGroupsHave(uint32_t level) const;
   // Opens a connection if it has none to this life of the proxy. A step does that, too.
   void Connect() {
     if (life_ != proxy_.life()) Reconnect();

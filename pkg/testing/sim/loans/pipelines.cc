@@ -6,7 +6,6 @@
 #include <chrono>
 
 #include "absl/strings/str_replace.h"
-#include "pkg/base/apply_levels.h"
 #include "pkg/testing/sim/order/connection.h"
 #include "pkg/testing/sim/order/judge.h"
 #include "pkg/testing/sim/queue_user.h"
@@ -44,24 +43,13 @@ class Pipelines::Sender final : public QueueUser {
   void Step() override {
     if (!random_.OneIn(3)) return;
     proxy_.executor().Post([this] {
-      if (stopped() || all_.history_->calls().size() >= all_.call_limit_ || !LevelsSuffice())
-        return;
+      if (stopped() || all_.history_->calls().size() >= all_.call_limit_) return;
       if (connected() && world_.scenario.Has(Fault::kProxy) && random_.OneIn(30)) {
         connection_->Close();
         connection_.reset();
       }
       if (Connect().under_way() < kFullPipeline) connection_->SendPipeline();
     });
-  }
-
-  // Groups are born at a lower level, where MSET is cut and KEYS fails in scripts.
-  bool LevelsSuffice() const {
-    const routing::Router& router = proxy_.router();
-    for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
-      const uint64_t gid = router.OwnerOf(slot);
-      if (gid == 0 || router.ViewOf(gid).level < kOrderLevel) return false;
-    }
-    return true;
   }
 
   order::Connection& Connect() {

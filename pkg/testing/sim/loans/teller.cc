@@ -67,7 +67,7 @@ void Teller::Act() {
   if (kind < 13) return TransferByScript(from, to);
   if (kind < 14) return TransferToComputedKey(from);
   const size_t third = (from + 1 + distance % (Accounts::kCount - 1)) % Accounts::kCount;
-  if (kind == 14 && world_.scenario.conditions && AllGroupsHave(kConditionLevel)) {
+  if (kind == 14 && world_.scenario.conditions) {
     return ReadForConditions(from, to, third);
   }
   Watch(from, to, third);

@@ -6,8 +6,6 @@
 #include <cstdlib>
 #include <utility>
 
-#include "pkg/base/apply_levels.h"
-
 namespace kdb::sim {
 namespace {
 
@@ -31,7 +29,6 @@ std::string TimeReadings::Add(size_t key, int64_t before_us, int64_t time_us) {
 }
 
 void Timekeeper::Act() {
-  if (!AllGroupsHave(kRisingTimeLevel)) return;
   const size_t first = random_.Uniform(TimeReadings::kKeys);
   std::vector<Use> uses = {{first, readings_.Latest(first)}};
   if (random_.OneIn(3)) {

@@ -78,6 +78,9 @@ inline constexpr std::string_view kStrictPipelines =
     "order=1 bank=1 shards=3 moves=0 flushes=0 queues=0 drawn=0 lulls=0 copies=0 upgrades=0 "
     "quiet=0 proxies=2 think=10ms batch-ops=512 deadline=10s delay=500us apply-delay=200us "
     "own-settings=0 time=4s calls=500 faults=transfer strict-order=1";
+inline constexpr std::string_view kOldData =
+    "upgrades=1 old-level=14 shards=3 proxies=2 moves=0 flushes=0 queues=0 drawn=0 lulls=0 "
+    "copies=0 bank=0 quiet=0 think=5ms deadline=3s time=4s calls=500 faults=transfer";
 inline constexpr std::string_view kCalmRescue = "rescue=1 lost-groups=1 backups=0 faults=transfer";
 inline constexpr std::string_view kReturns = "rescue=1 returns=1 moves=0 backups=0 servers=3";
 inline constexpr std::string_view kRescueAtHandOver =
@@ -478,6 +481,10 @@ inline constexpr Mutant kMutants[] = {
      20, "meta has feature version .* too early", "rollbacks=1"},
     {"raise_before_finalization", "a group takes the new feature version once its members are new",
      Finder::kCluster, 10, "has feature version .* too early", "rollbacks=1"},
+    {"serves_below_floor", "a leader serves old data before it has raised the feature version",
+     Finder::kCluster, 30, "(serves|proposes entry .*) below the floor", kOldData},
+    {"admits_old_member", "a member of an older release votes, and gets a raise that halts it",
+     Finder::kCluster, 10, "an old member takes part", kOldData},
 
     // Retries and order.
     {"repeat_executes_again", "a batch that comes again is executed again", Finder::kCluster, 100,
@@ -571,9 +578,8 @@ inline constexpr Mutant kMutants[] = {
     {"silent_leader_is_kept", "a proxy waits for a silent leader while another one serves",
      Finder::kCluster, 60, " got (UNKNOWN|TIMEOUT)",
      "faults=power-off,freeze gap=1500ms deadline=3s batch-ops=1 shards=1 moves=0"},
-    {"level_is_heard_once", "a proxy refuses new commands after the upgrade has ended",
-     Finder::kCluster, 20, " got ERR .* is not available yet",
-     "upgrades=1 old-level=5 deliveries=1 flushes=0 quiet=0 moves=0 bank=0 faults=transfer"},
+    {"level_is_heard_once", "a proxy still waits for a group that has reached the floor",
+     Finder::kCluster, 20, "has not reached the feature version|no progress", kOldData},
     {"lock_counts_as_skew", "a transaction that meets a lock blames clocks that agree",
      Finder::kCluster, 5, "got -ERR nothing was executed: the clocks",
      "bank=1 shards=2 moves=0 flushes=0 queues=0 drawn=0 lulls=0 upgrades=0 quiet=0 proxies=2 "

@@ -81,13 +81,13 @@ void Upgrade::CheckVersions() {
     if (!allowed) blame("meta", world_.catalog.apply_level());
     return;
   }
-  if (world_.catalog.apply_level() > shard::ReleaseAtGroups(world_.scenario.previous_level).meta) {
+  if (world_.catalog.apply_level() > shard::kFloor.meta) {
     blame("meta", world_.catalog.apply_level());
   }
   for (const SimServer* server : cluster_.servers()) {
     if (server->kv() == nullptr) continue;
     const uint32_t version = server->kv()->replica().apply_level();
-    if (version > world_.scenario.previous_level) blame(server->name(), version);
+    if (version > shard::kFloor.groups) blame(server->name(), version);
   }
 }
 
@@ -105,7 +105,7 @@ void Upgrade::ReportProxies() {
     report.set_proxy(proxy->name());
     report.set_runs_rounds(true);
     const bool old = Holds(Obstacle::kOldProxy) && proxy == cluster_.proxies().back();
-    report.set_known_apply_level(old ? world_.scenario.previous_level : kv::kApplyLevel);
+    report.set_known_apply_level(old ? shard::kFloor.groups : kv::kApplyLevel);
     // The next report follows soon, so the outcome does not matter.
     CallMeta(
         world_, proxy->endpoint(), world_.meta_seeds,

@@ -5,8 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "pkg/base/apply_levels.h"
-
 namespace kdb::sim {
 namespace {
 
@@ -27,8 +25,8 @@ bool NotesHaveOverflowed(const Cluster& cluster) {
 
 }  // namespace
 
-// A source needs kMoveLevel, and a target the feature version of its source. A group keeps its
-// version until a member that lost its disk is replaced.
+// A target needs the feature version of its source. A group keeps its version until a member that
+// lost its disk is replaced.
 bool MovesAwaitNewMembers(const World& world, const Cluster& cluster,
                           const std::vector<std::unique_ptr<MemberChanges>>& members) {
   const auto waits = [&](const catalog::Move& move) {
@@ -36,7 +34,6 @@ bool MovesAwaitNewMembers(const World& world, const Cluster& cluster,
     const SimServer* target = cluster.groups()[move.to()]->leader();
     if (source == nullptr || target == nullptr) return false;
     const uint32_t level = source->kv()->replica().apply_level();
-    if (level < kMoveLevel) return !members[move.from()]->idle();
     return target->kv()->replica().apply_level() < level && !members[move.to()]->idle();
   };
   return !world.catalog.moves().empty() && std::ranges::all_of(world.catalog.moves(), waits);
