@@ -1,5 +1,6 @@
 # Today's programs on the data directories that released ones wrote.
 process_test(releases releases_test PARALLEL 100)
+process_test(raise raise_test PARALLEL 30)
 process_test(finalize finalize_test PARALLEL 60)
 process_test(kept_backups backup_test QUICK PARALLEL 30)
 process_test(kept_clusters cluster_test QUICK PARALLEL 35)

@@ -26,6 +26,7 @@ from e2e.releases.contents import documents
 from e2e.releases.keep import pack
 from e2e.releases.sharing import check_sharing, write_sharing
 from e2e.releases.timers import check_timers, write_timers
+from e2e.releases.upgrades import await_floor, kv_servers
 
 HERE = pathlib.Path(__file__).resolve().parent
 META, LOW, LOST, HIGH = 0, 1, 2, 3  # group ids
@@ -232,6 +233,7 @@ def check_backup(test, name, store, expected):
 def open_cluster(test, archive):
     with started(test, archive) as cluster:
         expected = json.loads((cluster.dir / "expected.json").read_text())
+        await_floor([server.admin for server in kv_servers(cluster)])
         check_cluster(cluster, expected)
     check_backup(test, archive.name, cluster.dir / "store", expected)
 

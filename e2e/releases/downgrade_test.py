@@ -18,12 +18,13 @@ from e2e.harness.standalone import Standalone, files_of
 from e2e.harness.two_groups import expect
 from e2e.releases.cluster_test import HERE, check_cluster, started
 from e2e.releases.contents import flushed, unflushed
-from e2e.releases.demotion import demote_and_undo, refuse_demotion
+from e2e.releases.demotion import demote_and_undo
 from e2e.releases.loads import BRIEF, HIGH, LOW, SETUP, STEADY_DATABASES, TAGS
+from e2e.releases.raise_test import check_kept, kept_groups
 from e2e.releases.sharing import check_sharing, limits, write_sharing
 from e2e.releases.stored import write, write_collections
 from e2e.releases.traffic import Traffic
-from e2e.releases.upgrades import BEFORE, FINALIZE, FINALIZED, NEVER_FINALIZED, RELEASES, Upgrade, kv_servers
+from e2e.releases.upgrades import FINALIZE, FINALIZED, FLOOR, PREVIOUS_RELEASE, UPGRADE_STEP, Upgrade, await_floor, kv_servers
 
 PROGRAMS = ("kdb-kv", "kdb-meta", "kdb-proxy", "kdbctl", "kdb-backup")
 TOO_OLD = r"apply level \d+.* only.*"  # from a server of the previous release
@@ -144,13 +145,17 @@ class Rehearsal:
         self.sharing["limits"] = limits(self.cluster.ctl)
         self.cluster.add_group(3, "128-191,320-600")
         self.say("group 3 has joined, and has slots")
-        expect("a condition before the finalization", b"'exec' is not available yet" in self.count_once(), True)
-        refusal = self.set_event_rule()
-        expect("the refusal names the parameter and the finalization", b"'notify-keyspace-stream'" in refusal and b"finalize" in refusal, True)
-        refusal = self.set_idmp_default()
-        expect(f"{refusal!r} names the parameter and the finalization", b"'stream-idmp-*'" in refusal and b"finalize" in refusal, True)
-        self.traffic.await_steps()
-        expect("events before the finalization", self.streamed_events(), 0)
+        self.use_features("before the finalization")
+
+    def use_features(self, when):
+        """These came with the previous release, so they need no finalization."""
+        expect(f"a condition {when}", self.count_once(when), [b":1", b"+OK"])
+        expect("its retry", self.count_once(when), None)
+        expect(f"a default of producers {when}", self.set_idmp_default(), b"+OK")
+        self.check_idmp_default(when)
+        events = self.streamed_events()
+        expect(f"the rule of an event stream {when}", self.set_event_rule(), b"+OK")
+        wait_for("an event in the stream", lambda: self.streamed_events() > events, 30, step=0.2)
 
     def set_event_rule(self):
         """The load `expiry` feeds the stream. The first proxy may be an old one."""
@@ -162,10 +167,11 @@ class Rehearsal:
         with self.cluster.client(1) as client:
             return client.run("CONFIG", "SET", "stream-idmp-maxsize", 5)
 
-    def check_idmp_default(self):
+    def check_idmp_default(self, name):
         with self.cluster.client(1) as client:
             for tag in TAGS:
-                _, info = run_all(client, [("XADD", f"{tag}defaults", "IDMP", "shop", 1, "*", "f", "v"), ("XINFO", "STREAM", f"{tag}defaults")])
+                key = f"{tag}defaults {name}"
+                _, info = run_all(client, [("XADD", key, "IDMP", "shop", 1, "*", "f", "v"), ("XINFO", "STREAM", key)])
                 expect(f"the default of producers at {tag}", info[info.index(b"idmp-maxsize") + 1], b":5")
 
     def streamed_events(self):
@@ -173,10 +179,11 @@ class Rehearsal:
             client.run("SELECT", BRIEF)
             return int(client.run("XLEN", f"{LOW}events")[1:])
 
-    def count_once(self):
+    def count_once(self, name):
         """Returns the reply to an EXEC with a condition."""
+        done = f"{HIGH}done {name}"
         with self.cluster.client() as client:
-            return client.pipeline([["MULTI"], ["INCR", f"{LOW}once"], ["SET", f"{HIGH}done", 1], ["EXEC", "NX", f"{HIGH}done"]])[-1]
+            return client.pipeline([["MULTI"], ["INCR", f"{LOW}once {name}"], ["SET", done, 1], ["EXEC", "NX", done]])[-1]
 
     def lead(self, server):
         [member] = [m["id"] for m in self.cluster.ask("member", "list", 1)["members"] if m["address"] == server.address]
@@ -233,7 +240,7 @@ class Rehearsal:
             with EmptyServers(self.old, f"restored-{number}", (1, 1)) as target:
                 tool.run("restore", *target.flags, *choice)
                 with target.client() as client:
-                    check_sharing(target.ctl, client, self.sharing | {"pins": ""})  # 0.9.0 restores no pins
+                    check_sharing(target.ctl, client, self.sharing)
                     expect_keys(f"restored with {choice}", contents(client), wanted)
         tool.run("create")
         self.say("the previous release has restored the backup and the archive")
@@ -252,7 +259,7 @@ class Rehearsal:
             start(leader)
             self.upgrade.await_waiting("delay")
             # This follows the recovery of meta, so that the rollback reads all that meta has stored since.
-            refuse_demotion(self.cluster, self.traffic, "is finalized: see kdbctl upgrade status; nothing was changed")
+            demote_and_undo(self.new, self.cluster, self.traffic, "unfinalized")
         before = self.read()
         kill(self.cluster.servers)
         self.start_all()
@@ -275,7 +282,6 @@ class Rehearsal:
         self.cluster.test = self.new
         with self.traffic.running():
             self.cluster.refused("meta's leader runs an older release", *FINALIZE)
-            refuse_demotion(self.cluster, self.traffic, "meta's leader runs a release without standbys")
             self.roll(self.new, leave=(member, proxy))
             self.refuse("old_server", f"({member.address}) runs an older release")
             restart(member, self.new)
@@ -350,25 +356,20 @@ class Rehearsal:
     def finalize(self):
         before = self.read()
         with self.traffic.running():
-            expect("the feature versions", self.upgrade.versions(), {BEFORE})
+            expect("the feature versions", self.upgrade.versions(), {FLOOR})
             self.upgrade.finalize()
-            wait_for("a condition after the finalization", lambda: self.count_once() == [b":1", b"+OK"], 30, step=0.5)
-            expect("its retry", self.count_once(), None)
-            wait_for("a default of producers", lambda: self.set_idmp_default() == b"+OK", 30, step=0.2)
             for server in (self.cluster.groups[2][0], self.cluster.meta[0]):
                 for end in (kill, stop):  # after a kill, the new version may be only in the log
                     self.refuse_the_old_program(server, end)
-            demote_and_undo(self.new, self.cluster, self.traffic)
+            demote_and_undo(self.new, self.cluster, self.traffic, "finalized")
             self.compare_replicas()
             with self.traffic.avoiding(self.cluster.proxies[0].port):
                 restart(self.cluster.proxies[0], self.old)  # an old proxy that was down may come back
             self.refuse_old_newcomers()
             self.recover_meta(finalized=True)
             self.upgrade.await_finalized()
-            wait_for("the rule of an event stream", lambda: self.set_event_rule() == b"+OK", 30, step=0.2)
             self.cluster.ctl("shard", "move", 1, "490-510")
-            wait_for("an event in the stream", self.streamed_events, 30, step=0.2)
-            self.check_idmp_default()
+            self.use_features("after the finalization")
         expect_keys("after the finalization", without_loads(self.read()), without_loads(before))
         self.compare_replicas()
 
@@ -423,32 +424,54 @@ def standalone(new, old):
 
 
 def never_finalized(new, old):
-    """The previous release runs a cluster of the release before it, and has not finalized that upgrade."""
-    with started(old, HERE / f"clusters/{RELEASES[NEVER_FINALIZED]}.tar.xz") as servers:
+    """The previous release runs data below the floor, and has not finalized that upgrade. The manual's order of restarts completes."""
+    with kept_groups(old, "never-finalized") as (servers, expected):
+        start([*servers.meta, *kv_servers(servers)])
+        start(servers.proxies)
+        await_probe(servers.servers, "/readyz")
         upgrade = Upgrade.of_cluster(new, servers)
+        check_kept(servers, expected)
+        expect("the feature versions of the previous release", upgrade.versions(), {FLOOR - 1})
 
         def roll(release):
-            for server in (*kv_servers(servers), *servers.meta, *servers.proxies):
-                restart(server, release)
-            servers.test, servers.programs = release, release.build / "bin"
+            for group in (*servers.groups.values(), servers.meta, servers.proxies):
+                for server in group:
+                    restart(server, release)
+                    check_kept(servers, expected)
+            servers.test = release
 
-        wait_for("the countdown of the previous release", lambda: upgrade.status()["left_seconds"], 90, step=0.5)
-        upgrade.ctl(*FINALIZE, code=1)
         roll(new)
-        upgrade.await_waiting("delay", NEVER_FINALIZED)
-        with servers.client() as client:
-            run_all(client, [("SELECT", 4), ("SET", "written-in-between", 1)])
+        upgrade.await_waiting("delay")
         roll(old)
-        expect("the feature versions after the rollback", upgrade.versions(), {NEVER_FINALIZED})
+        await_floor(upgrade.kv_admins)
+        expect("the previous release's own upgrade is finalized", Upgrade.of_cluster(old, servers).status()["finalized"], True)
+        servers.ctl("compare")
+    new.say("a cluster that was never finalized has risen to the floor in a rolling upgrade, and has gone back to the previous release")
+
+
+def proxy_first(new, old):
+    """A cluster that was never finalized gets a new proxy first. The upgrade stops, and the step in the error lets it go on."""
+    with started(old, HERE / "clusters/0.9.0.tar.xz") as servers:
+        upgrade, [proxy] = Upgrade.of_cluster(new, servers), servers.proxies
+        stop([proxy])
+        install(proxy, new)
+        start([proxy])
+        servers.test = new
         with servers.client() as client:
-            expect("the key of the new release", run_all(client, [("SELECT", 4), ("GETDEL", "written-in-between")])[1], b"1")
-        roll(new)
-        upgrade.await_waiting("delay", NEVER_FINALIZED)
+            wait_for("the step in the proxy's error", lambda: UPGRADE_STEP.encode() in (client.run("SET", "refused", 1) or b""), 60)
+            servers.refused(UPGRADE_STEP, "shard", "move", 1, "1023")
+            expect("the feature versions after the refusals", upgrade.versions(), {FLOOR - 1})
+            upgrade.ctl(*FINALIZE)
+            await_floor(upgrade.kv_admins)
+            wait_for("the proxy's service", lambda: client.run("EXISTS", "refused") == b":0", 60)
+        for server in (*kv_servers(servers), *servers.meta):
+            restart(server, new)
+        servers.programs = new.build / "bin"
         Upgrade.of_cluster(old, servers).ctl(*FINALIZE)  # the older kdbctl has agreed only to its own release
-        upgrade.await_waiting("delay", BEFORE)
+        upgrade.await_waiting("delay")
         upgrade.finalize()
         check_cluster(servers, json.loads((servers.dir / "expected.json").read_text()))
-    new.say("a cluster that was never finalized has stayed at its version until each finalization")
+    new.say("a new proxy has named the step for a cluster that was never finalized, and that step has worked")
 
 
 def mixed_restore(new, old):
@@ -467,7 +490,7 @@ def mixed_restore(new, old):
             target.start(name)
 
         run_old("kv-2-0", "kv")
-        tool.refused(f"{target.groups[1]} runs {RELEASES[BEFORE]}", "restore", *target.flags)
+        tool.refused(f"{target.groups[1]} runs {PREVIOUS_RELEASE}", "restore", *target.flags)
         expect("the membership records after the refusal", list(target.dir.glob("*/birth")), [])
         run_old("meta", "meta")
         tool.run("restore", *target.flags)
@@ -476,7 +499,8 @@ def mixed_restore(new, old):
     new.say("a restore has refused a kv server that is older than meta, and has left all servers empty")
 
 
-SCENES = {"cluster": cluster, "standalone": standalone, "never-finalized": never_finalized, "mixed-restore": mixed_restore}
+SCENES = {"cluster": cluster, "standalone": standalone, "never-finalized": never_finalized, "proxy-first": proxy_first,
+          "mixed-restore": mixed_restore}
 
 
 def arguments(parser):

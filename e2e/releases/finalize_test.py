@@ -1,4 +1,4 @@
-"""Kept data waits for the finalization of its upgrade, and new data does not. The test needs no program of an earlier release."""
+"""Kept data waits at the floor for the finalization of its upgrade, and new data does not. The test needs no program of an earlier release."""
 
 import json
 import tarfile
@@ -10,7 +10,7 @@ from e2e.harness.standalone import Standalone
 from e2e.harness.two_groups import OK, expect
 from e2e.releases.cluster_test import HERE, check_cluster, started
 from e2e.releases.releases_test import Servers, check_data, check_members, check_writes
-from e2e.releases.upgrades import BEFORE, FINALIZE, FINALIZED, NEVER_FINALIZED, RELEASES, Upgrade
+from e2e.releases.upgrades import FINALIZE, FINALIZED, FLOOR, PREVIOUS_RELEASE, Upgrade
 
 
 def restart_meta(cluster, finalize_after):
@@ -20,12 +20,12 @@ def restart_meta(cluster, finalize_after):
     await_probe(cluster.meta, "/readyz")
 
 
-def kept_cluster(test, version):
+def kept_cluster(test, release):
     """The cluster has an abandoned group, whose members never answer."""
-    with started(test, HERE / f"clusters/{RELEASES[version]}.tar.xz") as cluster:
+    with started(test, HERE / f"clusters/{release}.tar.xz") as cluster:
         upgrade = Upgrade.of_cluster(test, cluster)
         restart_meta(cluster, "never")
-        upgrade.await_waiting("manual", version)
+        upgrade.await_waiting("manual")
         stop(cluster.groups[1])
         restart_meta(cluster, "1s")
         upgrade.await_status(finalized=False, waits_for="server_down")
@@ -36,11 +36,11 @@ def kept_cluster(test, version):
 
 
 def previous_release(test):
-    kept_cluster(test, BEFORE)
+    kept_cluster(test, PREVIOUS_RELEASE)
 
 
-def never_finalized(test):
-    kept_cluster(test, NEVER_FINALIZED)
+def below_the_floor(test):
+    kept_cluster(test, "0.9.0")
 
 
 def first_release(test):
@@ -52,9 +52,9 @@ def first_release(test):
         check_members(servers, expected)
         upgrade = Upgrade(test, servers.addresses["meta"], [servers.admins["meta"]], [servers.admins["kv"]])
         expect("the refusal asks for --yes", "--yes" in upgrade.ctl("upgrade", "finalize", code=1), True)
-        left = upgrade.await_waiting("delay", NEVER_FINALIZED)["left_seconds"]
+        left = upgrade.await_waiting("delay")["left_seconds"]
         expect(f"{left} s are most of an hour", 3000 < left <= 3600, True)
-        expect(text := upgrade.ctl("upgrade", "status"), "a rollback to 0.8.0 is possible" in text, True)
+        expect(text := upgrade.ctl("upgrade", "status"), f"a rollback to {PREVIOUS_RELEASE} is possible" in text, True)
         upgrade.finalize()
         upgrade.finalize()  # a script may repeat the command
         check_data(servers, expected)
@@ -81,11 +81,11 @@ def old_learner(test):
     with Deployment(test, "learner") as cluster:
         gid = cluster.add_group(1, "0-1023")
         old = cluster.server("kv", "old")
-        old.flags.append(f"--max-apply-level={BEFORE}")
+        old.flags.append(f"--max-apply-level={FLOOR}")
         start([old])
         cluster.ctl("member", "add", gid, old.address)
         wait_for("the halt of the old server", old.ended_by_itself, 60)
-        cause = f"supports only feature version {BEFORE}"
+        cause = f"supports only feature version {FLOOR}"
         wait_for("the cause in member list", lambda: cause in cluster.ctl("member", "list", gid), 60)
         with cluster.client() as client:
             expect("SET", client.run("SET", "key", 1), OK)
@@ -100,7 +100,7 @@ def new_standalone(test):
 
 
 def finalize(test):
-    scenes = (previous_release, never_finalized, first_release, new_cluster, old_learner, new_standalone)
+    scenes = (previous_release, below_the_floor, first_release, new_cluster, old_learner, new_standalone)
     play_all(test, [lambda scene=scene: scene(test) for scene in scenes])
 
 

@@ -55,22 +55,22 @@ def streams(n: int) -> Step:
 
 
 def queues(n: int) -> Step:
-    """The newer commands fail until finalization, and RESTORE drops their state. Replicas must agree on what they store afterwards."""
-    newer = """
-        redis.pcall('INCREX', KEYS[2], 'UBOUND', 100, 'SATURATE')
-        redis.pcall('XADD', KEYS[1], 'IDMP', 'shop', ARGV[1], '*', 'f', 'v')
-        redis.pcall('XREADGROUP', 'GROUP', 'g', 'c', 'CLAIM', 0, 'STREAMS', KEYS[1], '>')
-        redis.pcall('XNACK', KEYS[1], 'g', 'SILENT', 'IDS', 1, '1-0')
-        redis.pcall('XCFGSET', KEYS[1], 'IDMP-DURATION', 600)
-        redis.pcall('XADD', KEYS[4], 'IDMPAUTO', 'shop', 'MAXLEN', 3, '*', 'f', ARGV[1])
-        redis.pcall('LMOVEM', KEYS[3], KEYS[3], 'LEFT', 'RIGHT', 'COUNT', 2, 'BULK')
-        redis.pcall('BLMOVEM', KEYS[3], KEYS[3], 'RIGHT', 'LEFT', 0, 'EXACTLY', 3, 'OBO')
+    """Replicas must agree on what the script's commands store."""
+    script = """
+        redis.call('INCREX', KEYS[2], 'UBOUND', 100, 'SATURATE')
+        redis.call('XADD', KEYS[1], 'IDMP', 'shop', ARGV[1], '*', 'f', 'v')
+        redis.call('XREADGROUP', 'GROUP', 'g', 'c', 'CLAIM', 0, 'STREAMS', KEYS[1], '>')
+        redis.call('XNACK', KEYS[1], 'g', 'SILENT', 'IDS', 1, '1-0')
+        redis.call('XCFGSET', KEYS[1], 'IDMP-DURATION', 600)
+        redis.call('XADD', KEYS[4], 'IDMPAUTO', 'shop', 'MAXLEN', 3, '*', 'f', ARGV[1])
+        redis.call('LMOVEM', KEYS[3], KEYS[3], 'LEFT', 'RIGHT', 'COUNT', 2, 'BULK')
+        redis.call('BLMOVEM', KEYS[3], KEYS[3], 'RIGHT', 'LEFT', 0, 'EXACTLY', 3, 'OBO')
         return redis.call('RPUSH', KEYS[3], ARGV[1])"""
     keys = [f"{MOVED}{name}" for name in ("released", "bounded", "rotated", "produced")]
-    return [(("RESTORE", keys[0], 0, RELEASED_ENTRY, "REPLACE"), OK), (("EVAL", newer, len(keys), *keys, n), integer(n)),
-            (("BLMOVEM", keys[2], f"{HIGH}unmoved", "LEFT", "LEFT", 0.01, "EXACTLY", n + 1, "BULK"), {b"-ERR", None}),
-            (("XREAD", "MAXCOUNT", 1, "STREAMS", keys[0], "$"), {b"-ERR", None}),
-            *(((name, 2, f"{LOW}no-set", f"{HIGH}no-set"), {b"-ERR", b":0"}) for name in ("SUNIONCARD", "SDIFFCARD"))]
+    return [(("RESTORE", keys[0], 0, RELEASED_ENTRY, "REPLACE"), OK), (("EVAL", script, len(keys), *keys, n), integer(n)),
+            (("BLMOVEM", keys[2], f"{HIGH}unmoved", "LEFT", "LEFT", 0.01, "EXACTLY", n + 1, "BULK"), None),
+            (("XREAD", "MAXCOUNT", 1, "STREAMS", keys[0], "$"), None),
+            *(((name, 2, f"{LOW}no-set", f"{HIGH}no-set"), b":0") for name in ("SUNIONCARD", "SDIFFCARD"))]
 
 
 def expiry(n: int) -> Step:
@@ -85,7 +85,7 @@ def scripts(n: int) -> Step:
 
 
 def script_time(n: int) -> Step:
-    """TIME rises only after finalization, so the replies leave it out. Replicas must agree on the stored times."""
+    """The replies leave TIME out, because no step can predict it. Replicas must agree on the stored times."""
     stamp = "local now = table.concat(redis.call('TIME'), '.') for _, key in ipairs(KEYS) do redis.call('RPUSH', key, now) end "
     count = "return redis.call('TIME') and redis.call('LLEN', KEYS[1])"
     return [(("EVAL", stamp + count, 1, f"{MOVED}times"), integer(n)), (("EVAL_RO", count, 1, f"{MOVED}times"), integer(n)),
@@ -99,9 +99,9 @@ def cross_shard(n: int) -> Step:
 
 
 def conditions(n: int) -> Step:
-    """The previous release discards the transaction, and the new one refuses it until finalization. Then the condition fails."""
+    """The condition fails, so the transaction has no effect."""
     return [(("MULTI",), OK), (("INCR", f"{MOVED}guarded"), QUEUED),
-            (("EXEC", "XX", f"{TAGS[n % len(TAGS)]}no-guard"), {b"-EXECABORT", b"-ERR", None}), (("EXISTS", f"{MOVED}guarded"), b":0")]
+            (("EXEC", "XX", f"{TAGS[n % len(TAGS)]}no-guard"), None), (("EXISTS", f"{MOVED}guarded"), b":0")]
 
 
 def waiters(n: int) -> Step:
@@ -113,13 +113,10 @@ def waiters(n: int) -> Step:
 
 
 def documents(n: int) -> Step:
-    """JSON works only after finalization, so the script accepts a refusal. Replicas must agree on the stored documents."""
-    script = """for _, key in ipairs(KEYS) do
-                    local reply = redis.pcall('JSON.SET', key, '$', '[' .. ARGV[1] .. ']')
-                    if reply.err then return reply.err:find('Unknown') and tonumber(ARGV[1]) or reply end
-                end
+    script = """for _, key in ipairs(KEYS) do redis.call('JSON.SET', key, '$', '[' .. ARGV[1] .. ']') end
                 return cjson.decode(redis.call('JSON.GET', KEYS[1]))[1]"""
-    return [(("EVAL", script, 2, f"{MOVED}document", f"{HIGH}document", n), integer(n))]
+    return [(("EVAL", script, 2, f"{MOVED}document", f"{HIGH}document", n), integer(n)),
+            (("JSON.ARRAPPEND", f"{HIGH}document", "$", n), [b":2"])]
 
 
 def users(n: int) -> Step:

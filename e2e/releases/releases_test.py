@@ -1,5 +1,5 @@
 """Today's programs on the data directories that earlier releases wrote: keys, scripts, settings, members and slots are as they
-were. Then half of the slots move to a new group, and everything is compared again.
+were, and the feature version is the floor. Then half of the slots move to a new group, and everything is compared again.
 """
 
 import json
@@ -13,6 +13,7 @@ from e2e.harness.redis_client import Client
 from e2e.releases.sharing import check_sharing
 from e2e.releases.stored import HALVES, check_stored, compare, connect, slots_by_group
 from e2e.releases.timers import check_timers
+from e2e.releases.upgrades import await_floor
 
 HERE = pathlib.Path(__file__).resolve().parent
 GROUPS = {"meta": 0, "kv": 1}
@@ -143,6 +144,7 @@ def open_release(test, archive):
         check_members(servers, expected)
         check_slots(servers, expected)
         check_data(servers, expected, sample)
+        await_floor([servers.admins["kv"]])
         check_writes(servers)
     with Servers(test.build, directory) as servers:  # what today's programs wrote beside it
         for kind, gid in GROUPS.items():

@@ -13,14 +13,19 @@ from e2e.harness.deployment import Deployment, Server, addresses
 from e2e.harness.standalone import Standalone
 from e2e.harness.two_groups import expect
 
-# The feature versions of shard groups, as in pkg/shard/feature_versions.h. Every cluster reaches the first one by itself.
-NEVER_FINALIZED, BEFORE, FINALIZED = 13, 14, 15
-RELEASES = {NEVER_FINALIZED: "0.8.0", BEFORE: "0.9.0"}
+# The feature versions of shard groups, as in pkg/shard/feature_versions.h. Older data rises to the floor when it opens.
+FLOOR, FINALIZED = 15, 16
+PREVIOUS_RELEASE = "0.10.0"
+UPGRADE_STEP = f"upgrade all servers to {PREVIOUS_RELEASE} and run kdbctl upgrade finalize"  # in each refusal below the floor
 FINALIZE = ("upgrade", "finalize", "--yes")
 
 
 def kv_servers(cluster: Deployment) -> list[Server]:
     return [server for group in cluster.groups.values() for server in group]
+
+
+def await_floor(kv_admins: Sequence[str]) -> None:
+    wait_for(f"feature version {FLOOR} at {kv_admins}", lambda: {metric(admin, "kdb_apply_level") for admin in kv_admins} == {FLOOR}, 60, step=0.1)
 
 
 class Upgrade:
@@ -66,11 +71,10 @@ class Upgrade:
         wait_for("the metric of meta", lambda: {metric(admin, "kdb_meta_upgrade_rollback_possible") for admin in self.meta_admins} ==
                  {version != FINALIZED}, 60, step=0.2)
 
-    def await_waiting(self, reason: str, version: int = BEFORE) -> dict[str, Any]:
-        """All servers must run, and the cluster must stay at `version`. Returns the status."""
-        status = self.await_status(finalized=False, rollback_possible=True, rollback_to=RELEASES[version], feature_version=version,
-                                   waits_for=reason)
-        self._await_metrics(version)
+    def await_waiting(self, reason: str) -> dict[str, Any]:
+        """All servers must run, and the cluster must stay at the floor. Returns the status."""
+        status = self.await_status(finalized=False, rollback_possible=True, rollback_to=PREVIOUS_RELEASE, feature_version=FLOOR, waits_for=reason)
+        self._await_metrics(FLOOR)
         family = f'kdb_meta_upgrade_waiting{{reason="{reason}"}}'
         wait_for(family, lambda: sum(metric(admin, family) for admin in self.meta_admins) == 1, 60, step=0.2)
         return status
