@@ -19,6 +19,8 @@
 namespace kdb::sim {
 namespace {
 
+// A term begins with an empty entry. Without it, meta would have two catalogs of version 1.
+constexpr char kFirstOldEntry[] = "";
 constexpr uint64_t kLongestAbsenceMs = 4000;
 // Below kChunkLevel such a value stays in its head, where today's servers would not store it.
 constexpr size_t kOldValueBytes = 300;
@@ -82,7 +84,7 @@ void OldCluster::PrepareMeta(const ServerGroup& group) {
       std::clamp(world_.scenario.old_level / 2, meta::kBirthLevel, shard::kFloor.meta - 1);
   metalog::Command command;
   command.mutable_raise_level()->set_level(version);
-  WriteLogs(group, {std::string(meta::EncodeCommand(std::move(command)).view())});
+  WriteLogs(group, {kFirstOldEntry, std::string(meta::EncodeCommand(std::move(command)).view())});
   DrawAbsence(group, version);
 }
 
@@ -104,7 +106,7 @@ void OldCluster::StartGroups(const Cluster& cluster, OpLog& log) {
 
 OldCluster::Entries OldCluster::EntriesOf(uint64_t gid, OpLog& log) {
   const int64_t now_ms = kEpochMs + world_.loop.Now() / std::chrono::milliseconds(1);
-  Entries entries;
+  Entries entries = {kFirstOldEntry};
   const auto add = [&](kv::EntryKind kind, std::string_view body) {
     entries.push_back(kv::EncodeEntry(kind, now_ms, body));
   };
