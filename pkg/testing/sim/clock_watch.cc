@@ -77,6 +77,21 @@ void ClockWatch::Look() {
   world_.log_times_parted |= world_.log_times_are_parted;
 }
 
+void ClockWatch::LookClosely() {
+  Look();
+  std::vector<int64_t> now_ms;
+  for (const auto& group : cluster_.groups()) {
+    const SimServer* leader = group->leader();
+    if (group->gid() == 0 || leader == nullptr || world_.IsRetired(group->gid())) continue;
+    now_ms.push_back(leader->kv()->replica().LogNowMs());
+  }
+  if (now_ms.empty()) return;
+  const auto [earliest_ms, latest_ms] = std::ranges::minmax(now_ms);
+  if (latest_ms - earliest_ms <= kPartedMs) return;
+  world_.trace.Note("clocks", "the leaders' log times are {} ms apart", latest_ms - earliest_ms);
+  world_.log_times_parted = world_.log_times_are_parted = true;
+}
+
 int64_t ClockWatch::Latest(const ServerGroup& group) {
   const int64_t now_ms =
       kEpochMs + std::chrono::duration_cast<std::chrono::milliseconds>(world_.loop.Now()).count();

@@ -24,6 +24,9 @@ class ClockWatch {
   // a problem of the world.
   static constexpr std::chrono::milliseconds kLookEvery{20};
   void Look();
+  // As Look, but it also compares the leaders' own log times, because an answer may leave before
+  // any engine has its entry. Asking a leader can advance its clock, so this is for rare use.
+  void LookClosely();
 
   // By when a command that a client began at `call` has taken effect, or never will (design 4,
   // not_after): with sound clocks soon after its deadline, else once log time is beyond it. kOpen:

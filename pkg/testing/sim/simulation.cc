@@ -178,7 +178,7 @@ void Simulation::RunFaults() {
   expiry_.Look();
   ttl_client_.Start();
   world_.troubles.look_again = [this] {
-    clocks_.Look();
+    clocks_.LookClosely();
     troubles_.Look();
   };
   Watch();
