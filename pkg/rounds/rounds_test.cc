@@ -92,11 +92,13 @@ INSTANTIATE_TEST_SUITE_P(Locks, LargeRoundTest, ::testing::ValuesIn(kLockingCase
 
 TEST_P(LargeRoundTest, OnlyTheOpThatIsTooLargeFails) {
   WarmUp();
-  for (const std::string& key : {first_.key, first_.other_key}) {
-    ASSERT_EQ(Call({"SETRANGE", key, "17000000", "x"}), ":17000001");
+  for (const std::string& key : {first_.key, first_.other_key, second_.other_key}) {
+    ASSERT_EQ(Call({"SETRANGE", key, "12000000", "x"}), ":12000001");
   }
-  const std::string& large =
-      Together({{"INCR", second_.key}, {"BITCOUNT", first_.key}, {"BITCOUNT", first_.other_key}});
+  const std::string& large = Together({{"INCR", third_.key},
+                                       {"BITCOUNT", first_.key},
+                                       {"BITCOUNT", first_.other_key},
+                                       {"BITCOUNT", second_.other_key}});
   const std::string& small = Increment({second_.key, third_.key});
   EXPECT_THAT(Await(large), HasSubstr("at most 32 MiB"));
   EXPECT_EQ(Await(small), "*2 :1 :1");
