@@ -78,6 +78,7 @@ member::LevelWatch::Parts MetaReplica::ForLevels(const catalog::BirthCertificate
 
 void MetaReplica::ProposeHash(const std::optional<raft::StateHash>& verdict,
                               std::function<void(bool)> done) {
+  if (levels_.IsBelowFloor()) return done(false);
   metalog::Command command;
   if (verdict) {
     command.mutable_hash_verdict()->set_index(verdict->index);
