@@ -28,6 +28,7 @@ class Host {
  public:
   Host(const std::string& dir, uint64_t id) : id_(id), raft_(UuidOf(id), obs::NullLogger()) {
     options_.data_dir = dir;
+    options_.apply_level = kApplyLevel;
     raftnode::Options& raft_options = options_.raft;
     raft_options.tick = std::chrono::milliseconds(20);
     raft_options.disk = {.warn_percent = 0, .full_percent = 100, .min_free_bytes = 0};

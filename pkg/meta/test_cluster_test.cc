@@ -12,9 +12,11 @@
 #include "pkg/base/damage.h"
 #include "pkg/datadir/identity.h"
 #include "pkg/rpc/channel.h"
+#include "pkg/rpc/generation.h"
 #include "pkg/rpc/refusals.h"
 #include "pkg/testing/engine/forwarding_engine.h"
 #include "pkg/testing/engine/memory_engine.h"
+#include "proto/gossip.grpc.pb.h"
 
 namespace kdb::meta {
 namespace {
@@ -56,12 +58,32 @@ void Eventually(const char* what, absl::FunctionRef<bool()> condition) {
   }
 }
 
-FakeKv::FakeKv() {
+// Shows the catalog of SetCatalog to whoever asks.
+class FakeKv::Gossip final : public gossippb::Gossip::CallbackService {
+ public:
+  explicit Gossip(const FakeKv& kv) : kv_(kv) {}
+
+  grpc::ServerUnaryReactor* Ask(grpc::CallbackServerContext* context, const gossippb::View*,
+                                gossippb::View* view) override {
+    MutexLock lock(kv_.mu_);
+    view->set_uuid(kv_.uuid_);
+    view->set_cluster_id(kv_.catalog_.cluster_id());
+    view->set_generation(rpc::GenerationOf(kv_.catalog_));
+    *view->mutable_catalog() = kv_.catalog_;
+    return Answer(context, absl::OkStatus());
+  }
+
+ private:
+  const FakeKv& kv_;
+};
+
+FakeKv::FakeKv() : gossip_(std::make_unique<Gossip>(*this)) {
   Random random(SystemSeed());
   uuid_ = datadir::NewUuid(random);
   grpc::ServerBuilder builder;
   rpc::ConfigureServer(builder);
   builder.RegisterService(this);
+  builder.RegisterService(gossip_.get());
   int port = 0;
   server_ = *rpc::StartServer(builder, "127.0.0.1:0", &port);
   address_ = fmt::format("127.0.0.1:{}", port);

@@ -66,6 +66,8 @@ class FakeKv final : public shardpb::Admin::CallbackService {
                                   shardpb::QueryReply*) override;
 
  private:
+  class Gossip;
+
   template <typename Reply>
   void FillIdentityLocked(Reply* reply) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
@@ -85,6 +87,7 @@ class FakeKv final : public shardpb::Admin::CallbackService {
 
   std::atomic<int> identified_ = 0;
   std::string address_;
+  const std::unique_ptr<Gossip> gossip_;
   std::unique_ptr<grpc::Server> server_;
 };
 
