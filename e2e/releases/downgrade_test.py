@@ -152,7 +152,7 @@ class Rehearsal:
         expect(f"a condition {when}", self.count_once(when), [b":1", b"+OK"])
         expect("its retry", self.count_once(when), None)
         expect(f"a default of producers {when}", self.set_idmp_default(), b"+OK")
-        self.check_idmp_default(when)
+        self.check_idmp_default()
         events = self.streamed_events()
         expect(f"the rule of an event stream {when}", self.set_event_rule(), b"+OK")
         wait_for("an event in the stream", lambda: self.streamed_events() > events, 30, step=0.2)
@@ -167,11 +167,11 @@ class Rehearsal:
         with self.cluster.client(1) as client:
             return client.run("CONFIG", "SET", "stream-idmp-maxsize", 5)
 
-    def check_idmp_default(self, name):
+    def check_idmp_default(self):
         with self.cluster.client(1) as client:
             for tag in TAGS:
-                key = f"{tag}defaults {name}"
-                _, info = run_all(client, [("XADD", key, "IDMP", "shop", 1, "*", "f", "v"), ("XINFO", "STREAM", key)])
+                key = f"{tag}defaults"  # deleted, because its producer would expire between two comparisons
+                _, info, _ = run_all(client, [("XADD", key, "IDMP", "shop", 1, "*", "f", "v"), ("XINFO", "STREAM", key), ("DEL", key)])
                 expect(f"the default of producers at {tag}", info[info.index(b"idmp-maxsize") + 1], b":5")
 
     def streamed_events(self):

@@ -55,14 +55,15 @@ def streams(n: int) -> Step:
 
 
 def queues(n: int) -> Step:
-    """Replicas must agree on what the script's commands store."""
+    """Replicas must agree on what the script's commands store. The producers' ids outlast the test, which compares XINFO."""
     script = """
         redis.call('INCREX', KEYS[2], 'UBOUND', 100, 'SATURATE')
         redis.call('XADD', KEYS[1], 'IDMP', 'shop', ARGV[1], '*', 'f', 'v')
         redis.call('XREADGROUP', 'GROUP', 'g', 'c', 'CLAIM', 0, 'STREAMS', KEYS[1], '>')
         redis.call('XNACK', KEYS[1], 'g', 'SILENT', 'IDS', 1, '1-0')
-        redis.call('XCFGSET', KEYS[1], 'IDMP-DURATION', 600)
+        redis.call('XCFGSET', KEYS[1], 'IDMP-DURATION', 86400)
         redis.call('XADD', KEYS[4], 'IDMPAUTO', 'shop', 'MAXLEN', 3, '*', 'f', ARGV[1])
+        redis.call('XCFGSET', KEYS[4], 'IDMP-DURATION', 86400)
         redis.call('LMOVEM', KEYS[3], KEYS[3], 'LEFT', 'RIGHT', 'COUNT', 2, 'BULK')
         redis.call('BLMOVEM', KEYS[3], KEYS[3], 'RIGHT', 'LEFT', 0, 'EXACTLY', 3, 'OBO')
         return redis.call('RPUSH', KEYS[3], ARGV[1])"""
