@@ -64,7 +64,7 @@ def old_returns(new, old):
         stop([proxy])
         upgrade = Upgrade.of_cluster(new, cluster)
         upgrade.await_waiting("delay")
-        new.say(f"kdbctl of 0.9.0: {Upgrade.of_cluster(old, cluster).ctl(*FINALIZE, code=1).strip()}")
+        Upgrade.of_cluster(old, cluster).ctl(*FINALIZE)  # it finds the version of its own release, and asks meta for nothing
         upgrade.await_waiting("delay")
 
 
