@@ -270,10 +270,9 @@ absl::Status CheckHello(const raftpb::Hello& hello, const MemberIdentity& self) 
     return Misdirected(hello, NameOf(self.cluster_id, self.gid, self.id, self.uuid));
   }
   // With such a member's vote, this one could lead and raise the group, which would halt the other.
-  if (!KDB_MUTANT(admits_old_member)) {
-    KDB_RETURN_IF_ERROR(shard::CheckRelease(fmt::format("member {}", hello.from_id()), hello.gid(),
-                                            hello.apply_level()));
-  }
+  absl::Status release = shard::CheckRelease(fmt::format("member {}", hello.from_id()), hello.gid(),
+                                             hello.apply_level());
+  if (!release.ok() && !KDB_MUTANT(admits_old_member)) return release;
   return CheckArchitecture(hello);
 }
 
