@@ -30,7 +30,7 @@ inline std::string NameOfCase(const ::testing::TestParamInfo<LockingCase>& info)
   return info.param.name;
 }
 
-// Of first_, second_ and third_, the last one that an op uses is its home. The others lend.
+// An op's home is the last of first_, second_ and third_ that it uses. The others lend.
 class LockingTest : public RoundsTest, public ::testing::WithParamInterface<LockingCase> {
  protected:
   struct Party {

@@ -1,4 +1,4 @@
-// What a group's apply level decides. Below the floor, all ops wait. From the floor on, only the
+// A group's level limits its ops. Below the floor, all ops wait. From the floor on, only the
 // commands of a later level are refused, until the upgrade is finalized.
 #include <algorithm>
 #include <iterator>

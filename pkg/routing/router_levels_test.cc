@@ -1,4 +1,4 @@
-// What a router sends to a shard group below the floor, and to one whose upgrade is not finalized.
+// Tests a router with a shard group below the floor, and with one that is not finalized.
 #include <gmock/gmock.h>
 
 #include "pkg/routing/router_fixture_test.h"

@@ -1,4 +1,4 @@
-// What must hold below the floor (pkg/shard/feature_versions.h), in every run: a new group begins
+// Checks the floor's rules (pkg/shard/feature_versions.h), in every run: a new group begins
 // there, too. A violation is a problem of the world.
 #pragma once
 
