@@ -68,9 +68,11 @@ absl::Status ShardState::Commit() {
   const Clock::Duration began = stopwatch_.Monotonic();
   if (absl::Status status = Write(); !status.ok()) return Undo(status);
   dirty_.Note(overlay_);
-  const bool large = batch_->bytes() > kMaxStagedBytes;
+  const bool large = overlay_.bytes() > 2 * kMaxStagedBytes || batch_->bytes() > kMaxStagedBytes;
   overlay_.Clear();
-  batch_->Clear();  // after the overlay: the engine's write of a large batch starts now
+  // After the overlay: the engine's write of a large batch starts now. A huge one is flushed here,
+  // and reads wait for that too, because a large reply needs the same memory.
+  batch_->Clear();
   if (large) ReturnFreePages();
   Publish();
   if (lookups_ != nullptr) lookups_->Write();
@@ -156,7 +158,7 @@ absl::Status ShardState::Write() {
   if (state_->ledger.changed()) slots.loans = nullptr;
   if (state_->slots.ownership_changed()) slots.ownership = nullptr;
   changed_keys_.Note(overlay_, state_->system.applied_index, engine_);
-  overlay_.AddTo(*batch_);
+  overlay_.LendTo(*batch_);
   state_->slots.WriteChanged(*batch_);
   state_->sessions.WriteChanged(*batch_);
   state_->ledger.WriteChanged(*batch_);

@@ -82,6 +82,9 @@ class WriteBatch {
   virtual void Insert(std::string_view key, std::string_view value) { Put(key, value); }
   virtual void Delete(std::string_view key) = 0;
   virtual void DeleteRange(std::string_view begin, std::string_view end) = 0;  // [begin, end)
+  // While this is on, the caller keeps the bytes of the keys and values that it adds until the
+  // batch is written. So the batch need not copy them.
+  virtual void SetBorrowing(bool /*borrowing*/) {}
   virtual void Clear() = 0;
   virtual size_t bytes() const = 0;
   virtual size_t count() const = 0;

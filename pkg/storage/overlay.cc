@@ -34,6 +34,19 @@ using SortedEntries = std::map<std::string_view, const Entry*>;
 // more, and often follows thousands of writes.
 constexpr size_t kIteratorsBeforeSort = 2;
 
+constexpr size_t kEntryBytes = 128;  // an Entry, and its place in the index
+constexpr size_t kSpareValueBytes = 256;
+
+// A string keeps its capacity, which no meter counts. A script that sets and deletes large values
+// in turn would otherwise keep the memory of them all.
+void AssignValue(std::string& to, std::string_view value) {
+  if (to.capacity() > 2 * value.size() + kSpareValueBytes) {
+    std::string(value).swap(to);
+  } else {
+    to = value;
+  }
+}
+
 // What a savepoint needs to go back: entries that are older than it, as they were.
 struct Savepoint {
   struct Before {
@@ -47,8 +60,9 @@ struct Savepoint {
   std::optional<DeletedRanges> ranges;  // nullopt: they are as they were
   size_t entries = 0;
   size_t bytes = 0;
-  size_t value_bytes = 0;  // these two are the meter's
+  size_t value_bytes = 0;  // these three are the meter's
   size_t record_bytes = 0;
+  size_t records = 0;
 };
 
 // The overlay's own changes within [lower, upper).
@@ -99,7 +113,7 @@ class Overlay::Impl {
     Entry& entry = EntryOf(key, in_base);
     Count(entry, value.size());
     CountRecord(entry);
-    entry.value = value;
+    AssignValue(entry.value, value);
     entry.deleted = false;
   }
   void Delete(std::string_view key) {
@@ -109,7 +123,7 @@ class Overlay::Impl {
   }
   void Delete(Entry& entry) {
     Count(entry, 0);
-    entry.value.clear();
+    AssignValue(entry.value, "");
     entry.deleted = true;
   }
   void DeleteRange(std::string_view begin, std::string_view end) {
@@ -122,8 +136,9 @@ class Overlay::Impl {
     ranges_.Add(begin, end);
   }
   // The ranges first: what was put into one is newer.
-  void AddTo(WriteBatch& batch) const {
+  void AddTo(WriteBatch& batch, bool lends) const {
     ranges_.AddTo(batch);
+    batch.SetBorrowing(lends);
     for (const Entry& entry : entries_) {
       if (!entry.deleted) {
         entry.in_base ? batch.Put(entry.key, entry.value) : batch.Insert(entry.key, entry.value);
@@ -131,6 +146,7 @@ class Overlay::Impl {
         batch.Delete(entry.key);
       }
     }
+    batch.SetBorrowing(false);
   }
   void Attach(Meter* meter) {
     ++mark_;
@@ -151,6 +167,7 @@ class Overlay::Impl {
     if (meter_ == nullptr) return;
     savepoint_->value_bytes = meter_->value_bytes_;
     savepoint_->record_bytes = meter_->record_bytes_;
+    savepoint_->records = meter_->records_;
   }
   void RollBack() {
     for (Savepoint::Before& before : savepoint_->changed) {
@@ -165,6 +182,7 @@ class Overlay::Impl {
     if (meter_ != nullptr) {
       meter_->value_bytes_ = savepoint_->value_bytes;
       meter_->record_bytes_ = savepoint_->record_bytes;
+      meter_->records_ = savepoint_->records;
     }
     SetSavepoint();
   }
@@ -229,6 +247,7 @@ class Overlay::Impl {
       entry.key = key;
       entry.in_base = in_base;
       entry.saved = savepoints_;
+      bytes_ += kEntryBytes + key.size();
       construct(std::string_view(entry.key), &entry);
     });
     return *it->second;
@@ -251,6 +270,7 @@ class Overlay::Impl {
     if (counted == mark_ || meter_ == nullptr) return;
     if (counted != 0 && KDB_MUTANT(record_counts_once_per_round)) return;
     meter_->record_bytes_ += entry.key.size() + kRecordBytes;
+    ++meter_->records_;
   }
   void DropNewest() {
     const Entry& newest = entries_.back();
@@ -307,7 +327,8 @@ void Overlay::Delete(std::string_view key) { impl_->Delete(key); }
 void Overlay::DeleteRange(std::string_view begin, std::string_view end) {
   impl_->DeleteRange(begin, end);
 }
-void Overlay::AddTo(WriteBatch& batch) const { impl_->AddTo(batch); }
+void Overlay::AddTo(WriteBatch& batch) const { impl_->AddTo(batch, /*lends=*/false); }
+void Overlay::LendTo(WriteBatch& batch) const { impl_->AddTo(batch, /*lends=*/true); }
 size_t Overlay::bytes() const { return impl_->bytes(); }
 const Overlay::Meter& Overlay::meter() const { return impl_->meter(); }
 void Overlay::SetSavepoint() { impl_->SetSavepoint(); }

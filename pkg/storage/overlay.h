@@ -32,6 +32,8 @@ class Overlay final : public Reader {
     size_t value_bytes() const { return value_bytes_; }
     // The same, plus the key and the bookkeeping of each record that was put or deleted.
     size_t memory() const { return value_bytes_ + record_bytes_; }
+    // The records that were put or deleted.
+    size_t records() const { return records_; }
     // The bytes of the values that Get has returned, wherever they came from.
     uint64_t bytes_read() const { return bytes_read_; }
 
@@ -40,6 +42,7 @@ class Overlay final : public Reader {
     Overlay& overlay_;
     size_t value_bytes_ = 0;
     size_t record_bytes_ = 0;
+    size_t records_ = 0;
     uint64_t bytes_read_ = 0;
   };
 
@@ -53,7 +56,9 @@ class Overlay final : public Reader {
   void DeleteRange(std::string_view begin, std::string_view end);
   // Adds all changes to `batch`, each key once.
   void AddTo(WriteBatch& batch) const;
-  // Of the values held.
+  // The same without a copy. The overlay must not change until the batch is written.
+  void LendTo(WriteBatch& batch) const;
+  // The memory of the changes: their keys, their values and their bookkeeping.
   size_t bytes() const;
   // The meter that counts now. There must be one.
   const Meter& meter() const;

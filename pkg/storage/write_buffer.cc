@@ -13,6 +13,7 @@
 #include "pkg/base/mutant.h"
 #include "pkg/base/mutex.h"
 #include "pkg/base/status.h"
+#include "pkg/storage/buffer_batch.h"
 #include "pkg/storage/disk_gauge.h"
 #include "pkg/storage/engine_caches.h"
 #include "pkg/storage/generation.h"
@@ -26,85 +27,18 @@ constexpr int kShares = 3;  // of the memory: two generations and a batch
 constexpr size_t kMaxQuickValue = 32 << 10;
 // This many deleted ranges end a generation: every batch that deletes one copies them all.
 constexpr size_t kMostRanges = 1024;
-constexpr size_t kKeptBatchBytes = 4 << 20;  // the pages of a thousand ZADDs
-constexpr ptrdiff_t kKeysAhead = 4;          // a prefetch has this long to arrive
+constexpr ptrdiff_t kKeysAhead = 4;  // a prefetch has this long to arrive
 // One large write can take a generation this far beyond its size. It is then written at once, and
 // not kept once it is written.
 constexpr size_t kOversizeBytes = 4 << 20;
+// Beyond this, the writer also waits until the engine has flushed it. The next large command would
+// otherwise run beside three copies of this one. The largest value stays below it.
+constexpr size_t kHugeBytes = 24 << 20;
 // The pause of a write when the younger generation is three quarters full: a few times what writing
 // it to the engine takes.
 constexpr std::chrono::nanoseconds kPausePerChange{6000};
 constexpr std::chrono::nanoseconds kPausePerByte{10};
 constexpr std::chrono::nanoseconds kLongestPause{20'000'000};
-
-// All bytes lie in one string, which is used again.
-class Batch final : public WriteBatch {
- public:
-  enum class Kind : uint8_t { kPut, kInsert, kDelete, kDeleteRange };
-  struct Change {
-    Kind kind;
-    std::string_view key;
-    std::string_view value;  // kDeleteRange: the end
-  };
-
-  Batch() = default;
-  Batch(const Batch&) = delete;
-  Batch& operator=(const Batch&) = delete;
-  ~Batch() override { Batch::Clear(); }
-
-  void Put(std::string_view key, std::string_view value) override { Add(Kind::kPut, key, value); }
-  void Insert(std::string_view key, std::string_view value) override {
-    Add(Kind::kInsert, key, value);
-  }
-  void Delete(std::string_view key) override { Add(Kind::kDelete, key, {}); }
-  void DeleteRange(std::string_view begin, std::string_view end) override {
-    Add(Kind::kDeleteRange, begin, end);
-    has_ranges_ = true;
-  }
-  void Clear() override {
-    changes_.clear();
-    bytes_.clear();
-    if (bytes_.capacity() > kKeptBatchBytes) {
-      FreeCapacity(bytes_);
-      FreeCapacity(changes_);
-    }
-    has_ranges_ = false;
-    if (const std::shared_ptr<Task> task = std::exchange(when_cleared_, {}).lock()) {
-      std::exchange(*task, [] {})();
-    }
-  }
-  // Runs `task` when the batch has freed its bytes, unless the task's owner is gone by then.
-  void WhenCleared(std::weak_ptr<Task> task) { when_cleared_ = std::move(task); }
-  size_t bytes() const override { return bytes_.size(); }
-  size_t count() const override { return changes_.size(); }
-
-  bool has_ranges() const { return has_ranges_; }
-  void ForEach(absl::FunctionRef<void(const Change&)> visit) const {
-    std::string_view rest = bytes_;
-    for (const Sizes& change : changes_) {
-      visit({change.kind, rest.substr(0, change.key), rest.substr(change.key, change.value)});
-      rest.remove_prefix(change.key + change.value);
-    }
-  }
-
- private:
-  struct Sizes {
-    Kind kind;
-    size_t key;
-    size_t value;
-  };
-
-  void Add(Kind kind, std::string_view key, std::string_view value) {
-    changes_.push_back({kind, key.size(), value.size()});
-    bytes_ += key;
-    bytes_ += value;
-  }
-
-  std::vector<Sizes> changes_;
-  std::string bytes_;
-  bool has_ranges_ = false;
-  std::weak_ptr<Task> when_cleared_;
-};
 
 // What a moment is looked up in.
 struct View {
@@ -262,20 +196,20 @@ class BufferedEngine final : public Engine {
   std::unique_ptr<Snapshot> NewMemorySnapshot() const override {
     return std::make_unique<Moment>(Now(/*memory_only=*/true));
   }
-  std::unique_ptr<WriteBatch> NewBatch() override { return std::make_unique<Batch>(); }
+  std::unique_ptr<WriteBatch> NewBatch() override { return std::make_unique<BufferBatch>(); }
 
   absl::Status Write(WriteBatch& batch) override {
-    auto& changes = static_cast<Batch&>(batch);
+    auto& changes = static_cast<BufferBatch&>(batch);
     Throttle(changes);
     KDB_RETURN_IF_ERROR(MakeRoom());
     std::shared_ptr<const View> view = Append(changes);
-    if (view->written && IsOversize(view->younger)) {
-      // Writing it takes two more copies, so that starts when the caller has freed its own.
-      start_oversize_ =
-          std::make_shared<Task>([this, write = EndGeneration(std::move(view))]() mutable {
-            role_.Post(std::move(write));
-          });
-      changes.WhenCleared(start_oversize_);
+    // Writing a generation takes two more copies, so that starts when the caller has freed its own.
+    if (view->younger.table->bytes() > generation_bytes_ + kHugeBytes) {
+      WhenCleared(changes, [this] { FlushHuge(); });
+    } else if (view->written && IsOversize(view->younger)) {
+      WhenCleared(changes, [this, write = EndGeneration(std::move(view))]() mutable {
+        role_.Post(std::move(write));
+      });
     }
     return absl::OkStatus();
   }
@@ -349,8 +283,18 @@ class BufferedEngine final : public Engine {
     return view;
   }
 
+  void WhenCleared(BufferBatch& changes, Task task) {
+    start_oversize_ = std::make_shared<Task>(std::move(task));
+    changes.WhenCleared(start_oversize_);
+  }
+  void FlushHuge() {
+    ReturnFreePages();
+    // After an error, the next Write tries again, and tells.
+    if (!Flush().ok()) failed_ = true;
+    ReturnFreePages();
+  }
   // Adds the changes to the younger generation, and returns the view that has them.
-  std::shared_ptr<const View> Append(const Batch& changes) {
+  std::shared_ptr<const View> Append(const BufferBatch& changes) {
     MutexLock lock(write_mu_);
     std::shared_ptr<const View> view = Present();
     std::shared_ptr<DeletedRanges> ranges;
@@ -367,7 +311,7 @@ class BufferedEngine final : public Engine {
     return view;
   }
   // From nothing when the younger generation is half full to the longest pause when it is full.
-  void Throttle(const Batch& changes) const {
+  void Throttle(const BufferBatch& changes) const {
     if (pause_ == nullptr) return;
     const std::shared_ptr<const View> view = Present();
     const size_t half = generation_bytes_ / 2, bytes = view->younger.table->bytes();
@@ -414,13 +358,17 @@ class BufferedEngine final : public Engine {
     auto next = std::make_shared<View>(*present);
     next->older = present->younger;
     next->younger = {spare_ ? std::move(spare_)
-                            : std::make_shared<Memtable>(next->older.table->keys())};
+                            : std::make_shared<Memtable>(UsualKeys(next->older))};
     next->written = false;
     Publish(std::move(next), LastMoment());
   }
 
   bool IsOversize(const Generation& generation) const {
     return generation.table->bytes() > generation_bytes_ + kOversizeBytes;
+  }
+  // Says how many keys to expect in later generations. An oversize one is no example for them.
+  size_t UsualKeys(const Generation& generation) const {
+    return IsOversize(generation) ? 0 : generation.table->keys();
   }
   absl::Status WriteOlder() ABSL_EXCLUSIVE_LOCKS_REQUIRED(caches_.engine_mu()) {
     const std::shared_ptr<const View> before = Present();
@@ -437,7 +385,7 @@ class BufferedEngine final : public Engine {
     std::shared_ptr<View> after = OverEngine();
     if (!IsOversize(before->older)) after->older = before->older;
     // A flush may have ended one generation early.
-    const size_t keys = before->older.table->keys();
+    const size_t keys = UsualKeys(before->older);
     auto spare = std::make_shared<Memtable>(std::max(keys, std::exchange(written_keys_, keys)));
     MutexLock lock(write_mu_);
     spare_.swap(spare);
@@ -456,23 +404,24 @@ class BufferedEngine final : public Engine {
   // Returns the last moment that it used. Each range deletion starts a moment, so that it hides the
   // batch's earlier changes but not its later ones. `ranges` may be null if the batch deletes none.
   static uint64_t AddTo(Memtable& table, DeletedRanges* ranges, uint64_t moment,
-                        const Batch& changes) {
+                        const BufferBatch& changes) {
     // The index is fetched for all keys first: each would wait for memory.
     std::vector<Memtable::HashedKey> keys;
     keys.reserve(changes.count());
-    changes.ForEach(
-        [&](const Batch::Change& change) { table.PrefetchIndex(keys.emplace_back(change.key)); });
+    changes.ForEach([&](const BufferBatch::Change& change) {
+      table.PrefetchIndex(keys.emplace_back(change.key));
+    });
     auto key = keys.begin();
-    changes.ForEach([&](const Batch::Change& change) {
+    changes.ForEach([&](const BufferBatch::Change& change) {
       if (keys.end() - key > 2 * kKeysAhead) table.PrefetchRecord(key[2 * kKeysAhead]);
       if (keys.end() - key > kKeysAhead) table.PrefetchChange(key[kKeysAhead]);
-      if (change.kind == Batch::Kind::kDeleteRange) {
+      if (change.kind == BufferBatch::Kind::kDeleteRange) {
         ranges->Add(change.key, change.value, ++moment);
         table.sizes().DeleteRange(change.key, change.value, moment);
-      } else if (change.kind == Batch::Kind::kDelete) {
+      } else if (change.kind == BufferBatch::Kind::kDelete) {
         table.Delete(moment, *key);
       } else {
-        table.Put(moment, *key, change.value, /*is_new=*/change.kind == Batch::Kind::kInsert);
+        table.Put(moment, *key, change.value, /*is_new=*/change.kind == BufferBatch::Kind::kInsert);
       }
       ++key;
     });

@@ -47,6 +47,7 @@ struct BufferOptions {
 // As storage::Engine promises, with these differences:
 // - A crash keeps what a generation ended with, or what was flushed.
 // - Write may find out only later that the engine below cannot write: the next one then fails.
+// - After a write that is far larger than a generation, the batch's Clear waits for a flush.
 // - Only the writer may call Get for keys of `key_ranges`. Other threads read from snapshots.
 //
 // `executor` runs that task, and outlives the engine.

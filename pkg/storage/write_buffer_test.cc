@@ -414,5 +414,25 @@ TEST_F(WriteBufferTest, AnOversizeGenerationWaitsUntilTheWriterHasFreedItsBatch)
   EXPECT_EQ(below_->writes, 1);
 }
 
+TEST_F(WriteBufferTest, TheWriterOfAHugeBatchWaitsForItsFlush) {
+  Open(1 << 20);
+  ASSERT_TRUE(Put("large", std::string(8 << 20, 'v')).ok());  // its task has not run yet
+  ASSERT_TRUE(Put("huge", std::string(25 << 20, 'v')).ok());
+  std::string value;
+  EXPECT_TRUE(engine_->GetPersisted("large", &value).value());
+  EXPECT_TRUE(engine_->GetPersisted("huge", &value).value());
+}
+
+TEST_F(WriteBufferTest, AHugeBatchThatCannotBeFlushedStaysAndTheNextWriteTells) {
+  Open(1 << 20);
+  below_->status = absl::ResourceExhaustedError("disk full");
+  ASSERT_TRUE(Put("huge", std::string(25 << 20, 'v')).ok());
+  EXPECT_EQ(Read(*engine_, "huge").size(), 25U << 20);
+  EXPECT_TRUE(absl::IsResourceExhausted(Put("a", "1")));
+  below_->status = absl::OkStatus();
+  EXPECT_TRUE(Put("a", "1").ok());
+  EXPECT_EQ(Read(*memory_, "huge").size(), 25U << 20);
+}
+
 }  // namespace
 }  // namespace kdb::storage
