@@ -2,8 +2,9 @@
 // of RocksDB's tables and blob files. SLOW_DISK_FILE names a file that holds the settings and the
 // counters, which slow_disk.py changes and reads in place. Any number of calls can wait at once.
 //
-// The disk has no page cache. POSIX_FADV_WILLNEED starts a read, whose bytes serve one later call
-// at that offset. Until they have arrived, pread waits for them, and RWF_NOWAIT fails with EAGAIN.
+// The disk has no page cache. POSIX_FADV_WILLNEED starts a read, whose bytes serve later calls
+// once and in order. Until they have arrived, pread waits for them, and RWF_NOWAIT fails with
+// EAGAIN.
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <sys/mman.h>
@@ -107,18 +108,23 @@ int64_t NowUs() {
 class Advised {
  public:
   // False: that read was started before.
-  bool Start(int fd, off64_t offset, int64_t end_us) {
+  bool Start(int fd, off64_t offset, off64_t size, int64_t end_us) {
     const std::lock_guard lock(mu_);
-    if (!end_us_.try_emplace({fd, offset}, end_us).second) return false;
+    Range& range = ranges_[{fd, offset}];
+    if (size <= range.size) return false;
+    range = {size, end_us};
     under_way_.insert(end_us);
     return true;
   }
-  // Uses the read up if it ends by `latest_us`, and returns its end.
-  std::optional<int64_t> Take(int fd, off64_t offset, int64_t latest_us) {
+  // Uses `size` bytes of the read up if it ends by `latest_us`, and returns its end.
+  std::optional<int64_t> Take(int fd, off64_t offset, size_t size, int64_t latest_us) {
     const std::lock_guard lock(mu_);
-    const auto read = end_us_.find({fd, offset});
-    if (read == end_us_.end() || read->second > latest_us) return std::nullopt;
-    return end_us_.extract(read).mapped();
+    const auto read = ranges_.find({fd, offset});
+    if (read == ranges_.end() || read->second.end_us > latest_us) return std::nullopt;
+    Range rest = ranges_.extract(read).mapped();
+    rest.size -= static_cast<off64_t>(size);
+    if (rest.size > 0) ranges_[{fd, offset + static_cast<off64_t>(size)}] = rest;
+    return rest.end_us;
   }
   int64_t InFlight() {
     const std::lock_guard lock(mu_);
@@ -127,13 +133,18 @@ class Advised {
   }
   void Forget(int fd) {
     const std::lock_guard lock(mu_);
-    end_us_.erase(end_us_.lower_bound({fd, 0}), end_us_.lower_bound({fd + 1, 0}));
+    ranges_.erase(ranges_.lower_bound({fd, 0}), ranges_.lower_bound({fd + 1, 0}));
   }
 
  private:
+  struct Range {
+    off64_t size = 0;
+    int64_t end_us = 0;
+  };
+
   std::mutex mu_;
-  std::map<std::pair<int, off64_t>, int64_t> end_us_;
-  std::multiset<int64_t> under_way_;  // by their ends
+  std::map<std::pair<int, off64_t>, Range> ranges_;  // by descriptor and offset
+  std::multiset<int64_t> under_way_;                 // by their ends
 };
 
 // Never destroyed, because threads may read while the process exits.
@@ -176,7 +187,7 @@ ssize_t Read(int fd, void* out, size_t size, off64_t offset) {
   static const auto kOriginal = Original<ssize_t(int, void*, size_t, off64_t)>("pread64");
   if (!IsSlow(fd)) return kOriginal(fd, out, size, offset);
   Shared& disk = Disk();
-  if (const std::optional<int64_t> end_us = AdvisedReads().Take(fd, offset, INT64_MAX)) {
+  if (const std::optional<int64_t> end_us = AdvisedReads().Take(fd, offset, size, INT64_MAX)) {
     Wait(*end_us - NowUs());
   } else {
     ++disk.in_flight;
@@ -192,14 +203,14 @@ ssize_t ReadWithFlags(int fd, const iovec* parts, int count, off64_t offset, int
       Original<ssize_t(int, const iovec*, int, off64_t, int)>("preadv64v2");
   if ((flags & RWF_NOWAIT) == 0 || !IsSlow(fd)) return kOriginal(fd, parts, count, offset, flags);
   if (const int64_t error = Disk().nowait_error; error != 0) return Fail(static_cast<int>(error));
-  if (!AdvisedReads().Take(fd, offset, NowUs())) return Fail(EAGAIN);
+  if (!AdvisedReads().Take(fd, offset, parts[0].iov_len, NowUs())) return Fail(EAGAIN);
   return Disk().reads_fail != 0 ? Fail(EIO) : kOriginal(fd, parts, count, offset, 0);
 }
 
 int Advise(int fd, off64_t offset, off64_t size, int advice) {
   static const auto kOriginal = Original<int(int, off64_t, off64_t, int)>("posix_fadvise64");
   if (advice == POSIX_FADV_WILLNEED && IsSlow(fd) &&
-      AdvisedReads().Start(fd, offset, NowUs() + Disk().read_delay_us)) {
+      AdvisedReads().Start(fd, offset, size, NowUs() + Disk().read_delay_us)) {
     CountRead(Disk());
   }
   return kOriginal(fd, offset, size, advice);

@@ -78,6 +78,11 @@ class SlowDiskTest(unittest.TestCase):
         self.assertEqual(self.start(code).communicate()[0], "EAGAIN None bc EAGAIN None b'cd'\n")
         self.assertEqual(self.disk.counts().reads, 2)
 
+    def test_advice_serves_its_bytes_piece_by_piece(self) -> None:
+        code = "advise(1); print(os.pread(table, 1, 1), os.pread(table, 1, 2))"
+        self.assertEqual(self.start(code).communicate()[0], "b'b' b'c'\n")
+        self.assertEqual(self.disk.counts().reads, 1)
+
     def test_advised_reads_are_delayed_side_by_side(self) -> None:
         self.disk.delay_reads(HOUR_MS)
         child = self.start("[advise(offset) for offset in (0, 1, 1, 2)]; print(try_read(1), flush=True); os.pread(table, 2, 1)")

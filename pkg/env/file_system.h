@@ -37,6 +37,10 @@ class File {
   virtual absl::StatusOr<size_t> ReadAt(uint64_t offset, size_t n, char* out) const = 0;
   // Tells the operating system not to read ahead.
   virtual absl::Status AdviseRandomReads() { return absl::OkStatus(); }
+  // Tells the operating system that these bytes will be read soon. Thread-safe, like ReadAt.
+  virtual absl::Status ReadAhead(uint64_t /*offset*/, size_t /*n*/) const {
+    return absl::OkStatus();
+  }
   // Writes all of `data` at `offset`, extending the file if needed.
   virtual absl::Status WriteAt(uint64_t offset, std::string_view data) = 0;
   // Allocates disk space for [0, size) and extends the file to `size` (zeros), so that later writes

@@ -75,10 +75,7 @@ class PosixFile : public File {
     // File systems, old kernels and sandboxes each refuse with another error. Some kernels have
     // returned EIO for a healthy disk, so only ReadAt reports a failure.
     const bool refused = count < 0 && errno != EAGAIN && errno != EINTR;
-    if (refused || ::posix_fadvise(fd_.get(), static_cast<off_t>(offset), static_cast<off_t>(n),
-                                   POSIX_FADV_WILLNEED) != 0) {
-      return File::TryReadAt(offset, n, out);
-    }
+    if (refused || !ReadAhead(offset, n).ok()) return File::TryReadAt(offset, n, out);
     return false;
   }
 
@@ -114,6 +111,11 @@ class PosixFile : public File {
   absl::Status AdviseRandomReads() override {
     errno = ::posix_fadvise(fd_.get(), 0, 0, POSIX_FADV_RANDOM);
     return Check(errno == ENOSYS ? 0 : errno, "posix_fadvise");
+  }
+  absl::Status ReadAhead(uint64_t offset, size_t n) const override {
+    const int error = ::posix_fadvise(fd_.get(), static_cast<off_t>(offset), static_cast<off_t>(n),
+                                      POSIX_FADV_WILLNEED);
+    return error == 0 ? absl::OkStatus() : ErrnoStatus(error, "posix_fadvise", path_);
   }
   absl::Status DataSync() override { return Check(::fdatasync(fd_.get()), "fdatasync"); }
   absl::Status Sync() override { return Check(::fsync(fd_.get()), "fsync"); }

@@ -9,8 +9,7 @@
 namespace kdb::rocks {
 
 // Works like OpenRocksEngine, but a damaged or missing table fails only the reads that need it.
-// Nothing is compacted, so writes go on, too. Its own iterators never pass over damage, though
-// those of a snapshot may. It changes the files, so give it a copy.
+// Nothing is compacted, so writes go on, too. It changes the files, so give it a copy.
 absl::StatusOr<std::unique_ptr<storage::Engine>> OpenDamagedEngine(FileSystem& fs,
                                                                    const std::string& dir,
                                                                    const Options& options);

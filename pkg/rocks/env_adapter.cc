@@ -1,6 +1,7 @@
 #include "pkg/rocks/env_adapter.h"
 
 #include <fmt/chrono.h>
+#include <rocksdb/version.h>
 
 #include <algorithm>
 #include <cstdarg>
@@ -13,6 +14,7 @@
 #include "pkg/base/mutex.h"
 #include "pkg/base/status.h"
 #include "pkg/rocks/manifest_tail.h"
+#include "pkg/rocks/table_read_check.h"
 #include "pkg/storage/table_damage.h"
 #include "pkg/storage/without_waiting.h"
 
@@ -60,6 +62,13 @@ absl::Status FromNoSpace(const std::string& message) {
 }
 
 absl::Status FromCorruption(const std::string& message) {
+  // A MANIFEST's record has the right checksum, but a table's first key is of an unknown type.
+  if (message.find("VersionEdit: new-file4 entry") != message.npos) {
+    return absl::UnimplementedError(fmt::format(
+        "{}: a newer RocksDB wrote this data, and RocksDB {} cannot open it (Debian 12 has 7.8, "
+        "and Debian 13 has 9.10); use programs that were built on the system that wrote it",
+        message, rocksdb::GetRocksVersionAsString()));
+  }
   if (!IsOfUnknownFormat(message)) return storage::TableDamageError(message);
   return absl::UnimplementedError(fmt::format(
       "{}: a file was written by a newer release (run that one) or is damaged", message));
@@ -75,6 +84,8 @@ absl::Status CheckNotCurrentManifest(FileSystem& fs, const std::string& path) {
   if (current == path) return absl::FailedPreconditionError("CURRENT still names " + path);
   return fs.SyncDir(dir);  // a failed sync may have left the old CURRENT on the disk
 }
+
+bool HasBlobs(std::string_view path) { return path.ends_with(".blob"); }
 
 class SequentialFile final : public rocksdb::FSSequentialFile {
  public:
@@ -100,11 +111,33 @@ class SequentialFile final : public rocksdb::FSSequentialFile {
 
 class RandomAccessFile final : public rocksdb::FSRandomAccessFile {
  public:
-  RandomAccessFile(std::unique_ptr<File> file, bool has_blobs, ReadWatch* watch)
-      : file_(std::move(file)), has_blobs_(has_blobs), watch_(watch) {}
+  RandomAccessFile(std::unique_ptr<File> file, std::string path, ReadWatch* watch)
+      : file_(std::move(file)), path_(std::move(path)), has_blobs_(HasBlobs(path_)), watch_(watch) {
+    if (TableReadCheck* check = Check()) check->NoteOpening(this);
+  }
+  ~RandomAccessFile() override {
+    if (TableReadCheck* check = Check()) check->NoteClosed(this, path_);
+  }
 
   IOStatus Read(uint64_t offset, size_t n, const IOOptions&, Slice* result, char* scratch,
                 IODebugContext*) const override {
+    IOStatus status = ReadUnchecked(offset, n, result, scratch);
+    if (TableReadCheck* check = Check()) {
+      status.ok() ? check->NoteRead(path_, offset, n, {result->data(), result->size()})
+                  : check->NoteError(status);
+    }
+    return status;
+  }
+  // A check must never get NotSupported: RocksDB would then read many blocks at once, and the check
+  // would take that read for one damaged block.
+  IOStatus Prefetch(uint64_t offset, size_t n, const IOOptions&, IODebugContext*) override {
+    return Check() == nullptr ? IOStatus::NotSupported() : ToRocks(file_->ReadAhead(offset, n));
+  }
+
+ private:
+  TableReadCheck* Check() const { return has_blobs_ ? nullptr : TableReadCheck::current(); }
+
+  IOStatus ReadUnchecked(uint64_t offset, size_t n, Slice* result, char* scratch) const {
     if (has_blobs_ && WithoutBlobs::active()) return IOStatus::TimedOut("a large value");
     std::optional<ReadWatch::Read> watched;
     if (watch_ != nullptr && n <= kLargestWatchedRead) watched.emplace(*watch_);
@@ -118,8 +151,6 @@ class RandomAccessFile final : public rocksdb::FSRandomAccessFile {
     *result = Slice(scratch, *count);
     return IOStatus::OK();
   }
-
- private:
   IOStatus TryRead(WithoutWaiting& attempt, uint64_t offset, size_t n, char* out) const {
     using Miss = WithoutWaiting::Miss;
     // RocksDB goes on without a filter that it cannot read, and would load blocks in vain.
@@ -132,6 +163,7 @@ class RandomAccessFile final : public rocksdb::FSRandomAccessFile {
   }
 
   const std::unique_ptr<File> file_;
+  const std::string path_;
   const bool has_blobs_;
   ReadWatch* const watch_;
 };
@@ -275,6 +307,13 @@ IOStatus EnvAdapter::NewSequentialFile(const std::string& path, const FileOption
 IOStatus EnvAdapter::NewRandomAccessFile(const std::string& path, const FileOptions&,
                                          std::unique_ptr<rocksdb::FSRandomAccessFile>* result,
                                          IODebugContext*) {
+  IOStatus status = OpenForRandomReads(path, result);
+  if (TableReadCheck* check = TableReadCheck::current()) check->NoteError(status);
+  return status;
+}
+
+IOStatus EnvAdapter::OpenForRandomReads(const std::string& path,
+                                        std::unique_ptr<rocksdb::FSRandomAccessFile>* result) {
   // Opening must wait, or RocksDB would keep the table open without parts such as its filter.
   if (WithoutWaiting* attempt = WithoutWaiting::current()) {
     if (attempt->miss() == WithoutWaiting::Miss::kNone) {
@@ -284,9 +323,9 @@ IOStatus EnvAdapter::NewRandomAccessFile(const std::string& path, const FileOpti
   }
   auto file = Open(path, OpenMode::kReadOnly);
   if (!file.ok()) return ToRocks(file.status());
-  // RocksDB reads ahead by itself in scans and compactions.
+  // RocksDB knows when to read ahead: in scans and compactions.
   if (absl::Status advised = (*file)->AdviseRandomReads(); !advised.ok()) return ToRocks(advised);
-  *result = std::make_unique<RandomAccessFile>(*std::move(file), path.ends_with(".blob"), reads_);
+  *result = std::make_unique<RandomAccessFile>(*std::move(file), path, reads_);
   return IOStatus::OK();
 }
 

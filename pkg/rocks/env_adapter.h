@@ -108,6 +108,8 @@ class EnvAdapter final : public rocksdb::FileSystem {
  private:
   // Opens a file of the database.
   absl::StatusOr<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode);
+  rocksdb::IOStatus OpenForRandomReads(const std::string& path,
+                                       std::unique_ptr<rocksdb::FSRandomAccessFile>* result);
 
   kdb::FileSystem& fs_;
   const std::shared_ptr<Patience> patience_;  // shared with the environment and the engine

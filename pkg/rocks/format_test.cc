@@ -93,5 +93,19 @@ TEST_F(FormatTest, AManifestOfANewerVersionIsNotDamage) {
   ExpectNewerRelease("unknown tag");
 }
 
+// RocksDB 9.10 can begin a table at a key of the type 26, which 7.8 does not know.
+TEST_F(FormatTest, AKeyTypeOfANewerRocksDBIsNotDamage) {
+  std::string record = "\x67\x01\x09\x7f";  // a new table, its level, number and size
+  record += "\x09k";                        // its first key
+  AppendLittle<uint64_t>(record, 0x17e);    // the sequence number 1, and the type 126
+  const std::string path = Find("MANIFEST");
+  std::string manifest = ReadFile(fs_, path).value();
+  AddManifestRecord(manifest, record);
+  ASSERT_TRUE(WriteFileDurably(fs_, path, manifest).ok());
+  const absl::Status status = Read();
+  EXPECT_TRUE(absl::IsUnimplemented(status)) << status;
+  EXPECT_THAT(status.ToString(), AllOf(HasSubstr("a newer RocksDB wrote"), HasSubstr("Debian 13")));
+}
+
 }  // namespace
 }  // namespace kdb::rocks

@@ -21,7 +21,6 @@
 #include "pkg/rocks/flush_tracker.h"
 #include "pkg/rocks/flusher.h"
 #include "pkg/rocks/manifest_tail.h"
-#include "pkg/rocks/range_deletes.h"
 #include "pkg/rocks/rocks_batch.h"
 #include "pkg/rocks/rocks_copy.h"
 #include "pkg/rocks/rocks_options.h"
@@ -32,7 +31,6 @@
 #include "pkg/rocks/space/reclaimer.h"
 #include "pkg/rocks/table_sizes.h"
 #include "pkg/rocks/without_counters.h"
-#include "pkg/storage/failed_iterator.h"
 
 namespace kdb::rocks {
 namespace {
@@ -75,7 +73,6 @@ class RocksEngine final : public storage::Engine {
   absl::Status Open() {
     rocksdb::Options options = options_;
     options.listeners.push_back(flushes_);
-    options.listeners.push_back(range_deletes_);
     options.listeners.push_back(metrics_);
     options.listeners.push_back(sizes_);
     options.listeners.push_back(dead_);
@@ -105,20 +102,11 @@ class RocksEngine final : public storage::Engine {
   }
   std::unique_ptr<storage::Iterator> NewIterator(std::string_view lower,
                                                  std::string_view upper) const override {
-    rocksdb::ReadOptions options;
-    options.ignore_range_deletions = !range_deletes_->MayExist();
-    if (is_damaged() && !options.ignore_range_deletions) {
-      absl::Status read = ReadThrough(lower, upper);
-      if (!read.ok()) return std::make_unique<storage::FailedIterator>(std::move(read));
-    }
-    auto iterator = NewRocksIterator(*db_, options, lower, upper);
-    if (!options.ignore_range_deletions || !range_deletes_->MayExist()) return iterator;
-    // One was written meanwhile.
     return NewRocksIterator(*db_, rocksdb::ReadOptions(), lower, upper);
   }
   std::unique_ptr<storage::WriteBatch> NewBatch() override { return std::make_unique<Batch>(); }
   std::unique_ptr<storage::Snapshot> NewSnapshot() const override {
-    return NewRocksSnapshot(*db_, *range_deletes_, *level0_, *reclaimer_, read_pool_);
+    return NewRocksSnapshot(*db_, *level0_, *reclaimer_, read_pool_);
   }
   std::unique_ptr<storage::Snapshot> NewMemorySnapshot() const override {
     return NewRocksMemorySnapshot(*db_, *level0_);
@@ -131,7 +119,6 @@ class RocksEngine final : public storage::Engine {
     KDB_RETURN_IF_ERROR(flusher_->AwaitMemory(*metrics_));
     level0_->BeforeWrite();
     if (level0_->crowded()) AwaitCompaction();
-    if (changes.range_deletes() > 0) range_deletes_->BeginWrite();
     const WithoutCounters uncounted;
     rocksdb::Status status = metrics_->Write(*db_, write_options_, changes.batch());
     if (status.IsNoSpace() && ResumeWhenThereIsRoom()) {
@@ -144,7 +131,6 @@ class RocksEngine final : public storage::Engine {
       std::this_thread::sleep_for(kStallStep);
       status = db_->Write(write_options_, &changes.batch());
     }
-    if (changes.range_deletes() > 0) range_deletes_->EndWrite(*db_);
     KDB_RETURN_IF_ERROR(CheckAlive());
     if (status.IsIncomplete()) return absl::ResourceExhaustedError(status.ToString());
     if (!status.ok()) return FromRocks(status);
@@ -215,24 +201,12 @@ class RocksEngine final : public storage::Engine {
  private:
   bool is_damaged() const { return !options_.paranoid_checks; }  // see OpenDamagedEngine
 
-  // A table that cannot be read may have range deletions.
   rocksdb::Status LoadTables() {
     rocksdb::TablePropertiesCollection tables;
     rocksdb::Status loaded = db_->GetPropertiesOfAllTables(&tables);
-    range_deletes_->Load(tables);
     sizes_->Load(tables);
     dead_->Load(tables);
-    if (loaded.ok() || !is_damaged()) return loaded;
-    range_deletes_->AssumeSome();
-    return rocksdb::Status::OK();
-  }
-  // Only an iterator that ignores range deletions is sure to report an error (range_deletes.h).
-  absl::Status ReadThrough(std::string_view lower, std::string_view upper) const {
-    rocksdb::ReadOptions options;
-    options.ignore_range_deletions = true;
-    const auto it = NewRocksIterator(*db_, options, lower, upper);
-    for (it->SeekToFirst(); it->Valid();) it->Next();
-    return it->status();
+    return is_damaged() ? rocksdb::Status::OK() : loaded;
   }
 
   uint64_t Property(const std::string& name) const {
@@ -341,7 +315,6 @@ class RocksEngine final : public storage::Engine {
   // Shared with RocksDB, whose interface asks for it.
   const std::shared_ptr<EngineMetrics> metrics_;
   const std::shared_ptr<FlushTracker> flushes_ = std::make_shared<FlushTracker>();
-  const std::shared_ptr<RangeDeletes> range_deletes_ = std::make_shared<RangeDeletes>();
   const std::shared_ptr<SizeBook> sizes_ = std::make_shared<SizeBook>();
   const std::shared_ptr<DeadBytes> dead_ = std::make_shared<DeadBytes>();
   const std::shared_ptr<TableCuts> cuts_ = std::make_shared<TableCuts>();

@@ -36,8 +36,6 @@ struct Options {
 // - Write starts a flush by itself when 200 range deletions wait for one.
 // - What is read from files, by readers and by compactions, is checked: damage is DATA_LOSS, and
 //   IsDamage. A read that met it says so, and after a compaction did every Write and Flush.
-//   But for scans while range deletions wait to be compacted (range_deletes.h): they may pass over
-//   a table that cannot be read.
 // - After a full disk (RESOURCE_EXHAUSTED), or without a descriptor or memory (UNAVAILABLE),
 //   nothing is lost; every later Write or Flush tries again, and goes on when there is room for all
 //   that waits in memory. After DATA_LOSS or ABORTED every Write fails until the process starts
@@ -45,7 +43,8 @@ struct Options {
 // - What a file grew by reaches the disk from its beginning on, perhaps behind the new size, as on
 //   ext4 and XFS: zeros may be in place of its end after a power failure (manifest_tail.h). A file
 //   system that leaves holes, or old blocks, may tear RocksDB's MANIFEST: DATA_LOSS at the start.
-// - Tables are of one format, whichever RocksDB is installed (rocks_options.cc).
+// - Tables have one format with every RocksDB (rocks_options.h), but the MANIFEST does not.
+//   RocksDB 7.8 may be unable to open what 9.10 wrote.
 //
 // Opens or creates the database in `dir` through `fs`, which outlives the engine. DATA_LOSS on
 // corruption, with RocksDB's message. UNIMPLEMENTED: the installed RocksDB does not know the format

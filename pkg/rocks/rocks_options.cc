@@ -16,12 +16,6 @@
 namespace kdb::rocks {
 namespace {
 
-// What tables are written in, whatever the installed RocksDB knows beyond: a release must read what
-// the same one wrote elsewhere, and the one before what this one wrote. RocksDB 7.8 (Debian 12) is
-// the oldest that it runs on, and reads tables up to version 5. To raise either is to end that.
-constexpr uint32_t kTableFormat = 5;
-constexpr rocksdb::ChecksumType kTableChecksum = rocksdb::kXXH3;
-
 // With blocks of 4 KiB, tables take longer to write, and their index outgrows the cache sooner.
 constexpr size_t kBlockBytes = 16 << 10;
 constexpr int kCacheShardBits = 4;

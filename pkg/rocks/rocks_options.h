@@ -3,6 +3,7 @@
 
 #include <rocksdb/env.h>
 #include <rocksdb/options.h>
+#include <rocksdb/table.h>
 
 #include <memory>
 #include <optional>
@@ -12,6 +13,11 @@
 #include "pkg/rocks/rocks_engine.h"
 
 namespace kdb::rocks {
+
+// Tables have this format with every RocksDB, because 7.8 (Debian 12) reads no newer one. That
+// alone does not let 7.8 open what 9.10 wrote: no option controls the MANIFEST (README.md).
+inline constexpr uint32_t kTableFormat = 5;
+inline constexpr rocksdb::ChecksumType kTableChecksum = rocksdb::kXXH3;
 
 // Values from here on lie in files of their own: within a table they make blocks too large for a
 // shard of the cache, which every seek nearby would read from disk again.

@@ -10,6 +10,7 @@
 #include "absl/functional/function_ref.h"
 #include "pkg/rocks/env_adapter.h"
 #include "pkg/rocks/rocks_options.h"
+#include "pkg/rocks/table_read_check.h"
 #include "pkg/storage/failed_iterator.h"
 #include "pkg/storage/without_waiting.h"
 
@@ -35,14 +36,16 @@ class RocksIterator final : public storage::Iterator {
         options_(std::move(options)) {
     if (!lower_.empty()) options_.iterate_lower_bound = &lower_slice_;
     if (!upper_.empty()) options_.iterate_upper_bound = &upper_slice_;
-    it_.reset(db.NewIterator(options_));
+    it_ = check_.NewIterator(db, options_);
   }
 
-  bool Valid() const override { return it_->Valid(); }
+  bool Valid() const override { return check_.status().ok() && it_->Valid(); }
   void SeekToFirst() override {
     Forward([&] { it_->SeekToFirst(); });
   }
-  void SeekToLast() override { Move().SeekToLast(); }
+  void SeekToLast() override {
+    Move([&] { it_->SeekToLast(); });
+  }
   // RocksDB steps one by one over records that are range-deleted or newer than the snapshot. A
   // caller that seeks once for each slot would pass the same ones every time, so a seek that cannot
   // move the iterator is left out.
@@ -52,21 +55,28 @@ class RocksIterator final : public storage::Iterator {
     Forward([&] { it_->Seek(sought_); });
     at_sought_ = true;
   }
-  void SeekForPrev(std::string_view key) override { Move().SeekForPrev(ToSlice(key)); }
+  void SeekForPrev(std::string_view key) override {
+    Move([&] { it_->SeekForPrev(ToSlice(key)); });
+  }
   void Next() override {
     Forward([&] { it_->Next(); });
   }
-  void Prev() override { Move().Prev(); }
+  void Prev() override {
+    Move([&] { it_->Prev(); });
+  }
   std::string_view key() const override { return ToView(it_->key()); }
   std::string_view value() const override { return ToView(it_->value()); }
   absl::Status status() const override {
-    return gave_up_at_ ? absl::OkStatus() : FromRocks(it_->status());
+    // If RocksDB has kept an error, it knows more about the cause than the check does.
+    const rocksdb::Status kept = it_->status();
+    const bool at_limit = options_.max_skippable_internal_keys > 0 && kept.IsIncomplete();
+    return kept.ok() || at_limit ? check_.status() : FromRocks(kept);
   }
 
   void LimitSkips(size_t most) override {
     if (options_.snapshot == nullptr) return;  // a new iterator would see another moment
     options_.max_skippable_internal_keys = most;
-    it_.reset(db_.NewIterator(options_));
+    it_ = check_.NewIterator(db_, options_);
   }
   std::optional<std::string_view> gave_up_at() const override { return gave_up_at_; }
 
@@ -75,9 +85,9 @@ class RocksIterator final : public storage::Iterator {
   void Forward(Step step) {
     const uint64_t& skipped = rocksdb::get_perf_context()->internal_delete_skipped_count;
     const uint64_t before = skipped;
-    at_sought_ = false;
     gave_up_at_.reset();
-    step();
+    Move(step);
+    if (!check_.status().ok()) return;
     if (options_.max_skippable_internal_keys > 0 && it_->status().IsIncomplete()) {
       std::string reached;
       if (!it_->GetProperty("rocksdb.iterator.internal-key", &reached).ok()) reached.clear();
@@ -88,9 +98,10 @@ class RocksIterator final : public storage::Iterator {
     tombstones_ = 0;
     reclaimer_->NoteTombstones(std::max(sought_, lower_), Valid() ? key() : upper_);
   }
-  rocksdb::Iterator& Move() {
+  template <typename Step>
+  void Move(Step step) {
     at_sought_ = false;
-    return *it_;
+    check_.Run(step);
   }
   // Tells whether a seek of `target` would end where the last one did.
   bool EndsHere(std::string_view target) const {
@@ -105,6 +116,7 @@ class RocksIterator final : public storage::Iterator {
   const rocksdb::Slice lower_slice_;
   const rocksdb::Slice upper_slice_;
   rocksdb::ReadOptions options_;
+  TableReadCheck check_;
   std::unique_ptr<rocksdb::Iterator> it_;
   std::optional<std::string> gave_up_at_;
   uint64_t tombstones_ = 0;
@@ -150,13 +162,8 @@ absl::StatusOr<bool> UnlessMissed(absl::FunctionRef<absl::StatusOr<bool>()> look
 
 class RocksSnapshot final : public storage::Reader {
  public:
-  RocksSnapshot(rocksdb::DB& db, const RangeDeletes& range_deletes, Level0& level0,
-                Reclaimer& reclaimer, ReadPool& pool)
-      : db_(db),
-        range_deletes_(range_deletes),
-        level0_(level0),
-        reclaimer_(reclaimer),
-        pool_(pool) {
+  RocksSnapshot(rocksdb::DB& db, Level0& level0, Reclaimer& reclaimer, ReadPool& pool)
+      : db_(db), level0_(level0), reclaimer_(reclaimer), pool_(pool) {
     options_.snapshot = db_.GetSnapshot();
   }
   ~RocksSnapshot() override { db_.ReleaseSnapshot(options_.snapshot); }
@@ -215,12 +222,10 @@ class RocksSnapshot final : public storage::Reader {
     level0_.NoteIterator();
     rocksdb::ReadOptions options = options_;
     options.fill_cache = fill_cache;
-    options.ignore_range_deletions = !range_deletes_.MayExist();
     return std::make_unique<RocksIterator>(db_, options, lower, upper, &reclaimer_);
   }
 
   rocksdb::DB& db_;
-  const RangeDeletes& range_deletes_;
   Level0& level0_;
   Reclaimer& reclaimer_;
   ReadPool& pool_;
@@ -238,7 +243,7 @@ class RocksMemorySnapshot final : public storage::Reader {
     level0_.NoteGet();
     return GetFromMemory(db_, options_, key, value);
   }
-  // An iterator might pass over a block that memory lacks, without an error (range_deletes.h).
+  // An iterator of RocksDB 7.8 might pass over a block that memory lacks, without an error.
   std::unique_ptr<storage::Iterator> NewIterator(std::string_view,
                                                  std::string_view) const override {
     return std::make_unique<storage::FailedIterator>(absl::OutOfRangeError("not in memory"));
@@ -267,11 +272,9 @@ std::unique_ptr<storage::Iterator> NewRocksIterator(rocksdb::DB& db,
   return std::make_unique<RocksIterator>(db, options, lower, upper);
 }
 
-std::unique_ptr<storage::Snapshot> NewRocksSnapshot(rocksdb::DB& db,
-                                                    const RangeDeletes& range_deletes,
-                                                    Level0& level0, Reclaimer& reclaimer,
-                                                    ReadPool& pool) {
-  return std::make_unique<RocksSnapshot>(db, range_deletes, level0, reclaimer, pool);
+std::unique_ptr<storage::Snapshot> NewRocksSnapshot(rocksdb::DB& db, Level0& level0,
+                                                    Reclaimer& reclaimer, ReadPool& pool) {
+  return std::make_unique<RocksSnapshot>(db, level0, reclaimer, pool);
 }
 
 std::unique_ptr<storage::Snapshot> NewRocksMemorySnapshot(rocksdb::DB& db, Level0& level0) {

@@ -7,7 +7,6 @@
 #include <string>
 #include <string_view>
 
-#include "pkg/rocks/range_deletes.h"
 #include "pkg/rocks/read_pool.h"
 #include "pkg/rocks/space/level0.h"
 #include "pkg/rocks/space/reclaimer.h"
@@ -22,10 +21,8 @@ absl::StatusOr<bool> GetFrom(rocksdb::DB& db, const rocksdb::ReadOptions& option
 std::unique_ptr<storage::Iterator> NewRocksIterator(rocksdb::DB& db,
                                                     const rocksdb::ReadOptions& options,
                                                     std::string_view lower, std::string_view upper);
-std::unique_ptr<storage::Snapshot> NewRocksSnapshot(rocksdb::DB& db,
-                                                    const RangeDeletes& range_deletes,
-                                                    Level0& level0, Reclaimer& reclaimer,
-                                                    ReadPool& pool);
+std::unique_ptr<storage::Snapshot> NewRocksSnapshot(rocksdb::DB& db, Level0& level0,
+                                                    Reclaimer& reclaimer, ReadPool& pool);
 std::unique_ptr<storage::Snapshot> NewRocksMemorySnapshot(rocksdb::DB& db, Level0& level0);
 
 }  // namespace kdb::rocks

@@ -118,7 +118,6 @@ class RdbExport::Impl {
     }
     KDB_RETURN_IF_ERROR(records->status());
 
-    // A scan can skip a damaged file without an error.
     std::string bytes;
     kv::SlotRecord record;
     KDB_ASSIGN_OR_RETURN(const bool found, state.Get(kv::SlotKey(slot), &bytes));

@@ -1,5 +1,5 @@
-// Checks the records of one slot against each other before they are copied to another group. An
-// engine that skips an unreadable table in silence would otherwise turn damage into loss.
+// Checks the records of one slot against each other before they are copied to another group. A copy
+// would otherwise turn one replica's missing record into loss.
 #pragma once
 
 #include <cstdint>

@@ -7,6 +7,7 @@
 
 #include "pkg/base/status.h"
 #include "pkg/rocks/env_adapter.h"
+#include "pkg/rocks/table_read_check.h"
 
 namespace kdb::rocks {
 namespace {
@@ -102,8 +103,10 @@ absl::Status DeadBytes::CheckEmptied(rocksdb::DB& db, const Table& table, Known&
   rocksdb::ReadOptions options;
   options.iterate_upper_bound = &end;
   options.max_skippable_internal_keys = 1000;
-  const std::unique_ptr<rocksdb::Iterator> it(db.NewIterator(options));
-  it->Seek(table.first);
+  TableReadCheck check;
+  const std::unique_ptr<rocksdb::Iterator> it = check.NewIterator(db, options);
+  check.Run([&] { it->Seek(table.first); });
+  KDB_RETURN_IF_ERROR(check.status());
   if (it->Valid() || it->status().IsIncomplete()) return absl::OkStatus();
   KDB_RETURN_IF_ERROR(FromRocks(it->status()));
   known.samples = {{.bytes = table.bytes, .key = table.first}};

@@ -213,9 +213,8 @@ TEST_F(ReclaimerTest, AReadThatPassesManyTombstonesHasThemDropped) {
   for (int i = 0; i < 11'000; ++i) Delete(Key(i));
   SettleAfterGrace();
   ASSERT_GT(Stored(), 0);
-  const RangeDeletes none;
   ReadPool pool;
-  NewRocksSnapshot(*db_, none, *level0_, *reclaimer_, pool)->NewIterator({}, {})->SeekToFirst();
+  NewRocksSnapshot(*db_, *level0_, *reclaimer_, pool)->NewIterator({}, {})->SeekToFirst();
   Settle();
   EXPECT_EQ(Stored(), 0);
 }
