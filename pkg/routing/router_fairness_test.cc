@@ -74,6 +74,18 @@ TEST_F(RouterFairness, AWriteOfAThousandKeysIsOneOpWithAllTheirSlots) {
   EXPECT_THAT(batch.ops[0].slots, ::testing::ElementsAreArray(slots));
 }
 
+TEST_F(RouterFairness, AStepHasFewerKeysIfTheyAreLarge) {
+  ScriptedLink& link = Ready();
+  std::string wide = "mset";
+  for (int i = 0; i < 1001; ++i) wide += " k" + std::to_string(i) + " " + std::string(1300, 'v');
+  Send(wide);
+  Settle();
+  link.Executed(0, {OverOpMemory()});
+  link.writes.clear();
+  Settle();
+  EXPECT_EQ(wire::DecodeBatch(link.writes.at(0))->ops[0].commands[0].size(), 1u + 2 * 201);
+}
+
 TEST_F(RouterFairness, AWriteOfManyKeysGoesInStepsOnlyAfterItsGroupRefusesIt) {
   ScriptedLink& link = Ready();
   std::string wide = "del";

@@ -12,7 +12,9 @@ namespace kdb::routing {
 namespace {
 
 constexpr size_t kMostKeysAtOnce = 1000;
-constexpr size_t kKeysOfStep = 500;           // fit into any op-memory
+// A step within these two fits into any op-memory, and so does one with a single key.
+constexpr size_t kKeysOfStep = 500;
+constexpr size_t kBytesOfStep = 256 << 10;
 constexpr size_t kMostAtomicBytes = 4 << 20;  // of the arguments
 
 size_t KeysOf(const ShardOp& op) { return SplitArgs(*op.command, op.args).keys(); }
@@ -48,6 +50,15 @@ OpPtr PartWithKeys(const ShardOp& whole, std::span<const uint32_t> keys,
   return part;
 }
 
+std::span<const uint32_t> FirstStep(const SplitArgs& args, std::span<const uint32_t> keys) {
+  size_t count = 1;
+  for (size_t bytes = args.BytesOf(keys[0]); count < std::min(keys.size(), kKeysOfStep); ++count) {
+    bytes += args.BytesOf(keys[count]);
+    if (bytes > kBytesOfStep) break;
+  }
+  return keys.first(count);
+}
+
 std::vector<OpPtr> CutKeys(const ShardOp& op, const SlotRoutes& routes,
                            const std::vector<uint32_t>& outer) {
   const SplitArgs args(*op.command, op.args);
@@ -58,12 +69,13 @@ std::vector<OpPtr> CutKeys(const ShardOp& op, const SlotRoutes& routes,
   std::vector<OpPtr> parts;
   parts.reserve(by_group.size());
   for (const auto& [gid, all] : by_group) {
-    const size_t most = op.step() ? kKeysOfStep : all.size();
-    for (size_t at = 0; at < all.size(); at += most) {
-      const auto keys = std::span(all).subspan(at, std::min(most, all.size() - at));
+    std::span<const uint32_t> rest = all;
+    for (uint32_t step = 0; !rest.empty(); ++step) {
+      const std::span<const uint32_t> keys = op.step() ? FirstStep(args, rest) : rest;
+      rest = rest.subspan(keys.size());
       parts.push_back(PartWithKeys(op, keys, outer));
-      parts.back()->number += at / most;
-      parts.back()->nth_step += static_cast<uint32_t>(at / most);
+      parts.back()->number += step;
+      parts.back()->nth_step += step;
     }
   }
   return parts;

@@ -78,6 +78,14 @@ class SplitArgs {
 
   size_t keys() const { return (args_.size() - head_ + step_ - 1) / step_; }
   std::string_view Key(size_t number) const { return args_[head_ + number * step_]; }
+  // The bytes of a key and of what belongs to it.
+  size_t BytesOf(size_t number) const {
+    size_t bytes = 0;
+    const size_t first = head_ + number * step_;
+    for (size_t at = first; at < first + step_ && at < args_.size(); ++at)
+      bytes += args_[at].size();
+    return bytes;
+  }
   // Those of one part: what precedes the keys, and each of `keys` with what belongs to it.
   void Cut(std::span<const uint32_t> keys, OwnedArgs* out) const;
 
