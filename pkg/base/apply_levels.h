@@ -76,5 +76,11 @@ inline constexpr uint32_t kDocumentLevel = 15;
 inline constexpr uint32_t kOwnTimeLevel = 15;
 // A group can be demoted, and `own` can name the attempt that it expects.
 inline constexpr uint32_t kStandbyLevel = 15;
+// A consumer group's count of read entries never exceeds the stream's count of added ones.
+inline constexpr uint32_t kLagLevel = 16;
+// The stored classes of keyspace notifications keep n beside A.
+inline constexpr uint32_t kNewKeyClassLevel = 16;
+// The bytes of a write with many keys are bounded, and so are those of an expiry step's keys.
+inline constexpr uint32_t kWideWriteLevel = 16;
 
 }  // namespace kdb

@@ -33,6 +33,11 @@ inline size_t OpBytes(const Environment& env) {
   return std::max(BatchBytes(env), env.usage.bytes_before_op) - env.usage.bytes_before_op;
 }
 
+// An expiry step lists keys or hashes until their names have this many bytes.
+inline size_t MaxDueKeyBytes(const Environment& env) {
+  return env.level >= kWideWriteLevel ? env.limits.expiry_step_bytes / 4 : SIZE_MAX;
+}
+
 inline void BeginOp(Environment& env) {
   env.usage.steps = 0;
   if (env.limited.any()) env.usage.growth = {};

@@ -87,6 +87,10 @@ absl::Status ReplyInterrupted(Call& call, const Interruption& interruption) {
     case Interruption::Cause::kMemory:
       return ReplyOverLimit(call, interruption.cause,
                             fmt::format("{} MiB (op-memory)", call.env.max_op_bytes >> 20));
+    case Interruption::Cause::kWideWrite:
+      call.env.events.Clear();  // their changes are taken back
+      call.stop.cause = Stop::Cause::kError;
+      return ReplyError(call, WideWriteError(call.command, call.env.max_op_bytes));
     case Interruption::Cause::kReply:
       return ReplyTooLarge(call,
                            fmt::format("the limit is {} MiB; {}", call.env.max_reply_bytes >> 20,
@@ -105,10 +109,13 @@ absl::Status ReplyInterrupted(Call& call, const Interruption& interruption) {
 
 absl::Status Run(Executor executor, Call& call) {
   try {
+    if (IsWideWrite(call.env, call.command, call.args)) call.keys.BeginWideWrite();
     absl::Status status = call.env.limited.any() ? AdmitGrowth(call) : absl::OkStatus();
     if (status.ok() && call.env.streamed[call.env.database]) status = ExpectExpiredValues(call);
     if (status.ok()) status = executor(call);
-    if (status.ok() || !redis::IsClientError(status)) return status;
+    if (!status.ok() && !redis::IsClientError(status)) return status;
+    call.keys.CheckWideWrite();
+    if (status.ok()) return status;
     call.reply.Rewind(call.reply_begin);
     return ReplyError(call, redis::ErrorText(status));
   } catch (const Interruption& interruption) {
@@ -138,7 +145,7 @@ absl::Status Dispatch(Call& call) {
     status = steps.status();
     env.usage.work += steps.value_or(0);
   }
-  env.events.clear();
+  env.events.Clear();
   if (env.borrowing == nullptr || status != MissedRecord()) return status;
   call.reply.Rewind(call.reply_begin);
   return call.ReplyNull();

@@ -88,6 +88,9 @@ struct Limits {
   uint64_t elements_at_once = 10'000;
   // A copy lapses this long after its last step. That outlasts an election.
   int64_t copy_lease_ms = 3'000;
+  // From kWideWriteLevel on, an expiry step deletes keys until their records have this much memory.
+  // It lists keys until their names have a quarter of that.
+  size_t expiry_step_bytes = 16 << 20;
 };
 inline constexpr Limits kDefaultLimits;
 
@@ -209,7 +212,7 @@ struct Environment {
   // Commands add to these.
   Usage usage = {};
   PagePool pages = {};
-  std::vector<KeyEvent> events = {};  // of those in `streamed`; empty between commands
+  KeyEvents events = {};  // of those in `streamed`; empty between commands
 
   // A script pays for what its commands read, so they may not skip a read.
   bool in_script() const { return script_call != nullptr; }
@@ -239,7 +242,7 @@ using OnDueKeys = absl::FunctionRef<void(std::span<const DueKey>)>;
 // Returns the sum, which is below `limit` only if nothing more is due. A logged background step.
 // From kDigestLevel on, it stops after the field that brings the fields' memory to `budget_bytes`.
 // Once the keys' events have that much, keys of databases with an event stream wait for a later
-// step, and the result is at least `limit`.
+// step, and the result is at least `limit`. The same holds for all keys at expiry_step_bytes.
 absl::StatusOr<size_t> DeleteExpired(Environment& env, size_t limit, size_t budget_bytes,
                                      shard::Slot* slot, OnDueKeys on_due);
 

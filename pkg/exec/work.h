@@ -21,7 +21,7 @@ enum class PageUse : uint8_t { kRead, kChange };
 // Ends a command in the middle. Execute catches it, so it never leaves this package. Collections
 // write only when they are saved, and so nothing is half written.
 struct Interruption {
-  enum class Cause : uint8_t { kSteps, kMemory, kReply, kLate, kCopy, kEngine };
+  enum class Cause : uint8_t { kSteps, kMemory, kWideWrite, kReply, kLate, kCopy, kEngine };
   Cause cause;
   absl::Status status = absl::OkStatus();  // for kEngine
 };

@@ -41,6 +41,13 @@ bool MayGrow(const wire::Op& op, const storage::Reader& state, uint32_t level) {
   });
 }
 
+void RefuseOp(wire::BatchDraft& batch, wire::Op& op) {
+  op.no_room = true;
+  op.watches.clear();
+  op.commands.clear();
+  batch.NoteChange();
+}
+
 size_t RefuseGrowth(wire::BatchDraft& batch, const storage::Reader& state) {
   size_t refused = 0;
   for (wire::Op& op : batch.Decoded().ops) {
@@ -49,10 +56,7 @@ size_t RefuseGrowth(wire::BatchDraft& batch, const storage::Reader& state) {
       batch.NoteChange();
     } else if (MayGrow(op, state, exec::kNewestLevel)) {
       ++refused;
-      op.no_room = true;
-      op.watches.clear();
-      op.commands.clear();
-      batch.NoteChange();
+      RefuseOp(batch, op);
     }
   }
   return refused;

@@ -10,6 +10,9 @@
 
 namespace kdb::kv {
 
+// Takes the commands out of one of the batch's ops. Apply answers it with -OOM.
+void RefuseOp(wire::BatchDraft& batch, wire::Op& op);
+
 // Edits the batch so that its ops which may grow data (exec::MayGrow, for which `state` is read)
 // are answered -OOM and carry no command any more. Returns how many they are. Lends and runs are
 // only marked, and do not count.

@@ -14,10 +14,12 @@
 #include "pkg/exec/keyspace/watch.h"
 #include "pkg/exec/limits/admission.h"
 #include "pkg/exec/scripting/script_runner.h"
+#include "pkg/exec/wide_write.h"
 #include "pkg/kv/awaited_keys.h"
 #include "pkg/kv/loans/loan_rules.h"
 #include "pkg/kv/loans/op_keys.h"
 #include "pkg/kv/moves/importer.h"
+#include "pkg/kv/op_limits.h"
 #include "pkg/kv/role/demoted_ops.h"
 #include "pkg/kv/savepoint.h"
 #include "pkg/redis/command.h"
@@ -294,12 +296,10 @@ bool OpRunner::AnswerStopped() {
   return true;
 }
 
-// It follows CheckKeys. A short new key takes about 900 bytes until it is written, and an op may
-// take a little over four times op-memory.
+// It follows CheckKeys.
 bool OpRunner::HasTooManyKeys(const redis::Command& command) const {
-  constexpr size_t kLeastBytesPerKey = 200;
   return (command.flags & redis::kWrite) != 0 &&
-         positions_.size() > env_.max_op_bytes / kLeastBytesPerKey;
+         positions_.size() > MaxKeysOfWrite(env_.max_op_bytes);
 }
 
 bool OpRunner::TakesTooMuchMemory() const {
@@ -389,7 +389,8 @@ absl::Status OpRunner::RunAdmitted(const wire::Op& op, const redis::Command* com
   AwaitedKeys awaited;
   if (!op.watches.empty()) KDB_RETURN_IF_ERROR(awaited.Look(op, env_));
   std::optional<Savepoint> before;
-  if (command->may_write || command->is(redis::kNeedsSavepoint) || awaited.any()) {
+  const bool wide = exec::IsWideWrite(env_, *command, args);
+  if (command->may_write || command->is(redis::kNeedsSavepoint) || awaited.any() || wide) {
     before.emplace(env_, scope_.slots);
   }
   // Its part of a command for all groups: another part may cover this group's other slots.

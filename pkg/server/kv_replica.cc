@@ -15,6 +15,7 @@
 #include "pkg/kv/growth.h"
 #include "pkg/kv/prefetch/prefetcher.h"
 #include "pkg/kv/wall_times.h"
+#include "pkg/kv/wide_refusal.h"
 #include "pkg/redis/table/internal_commands.h"
 #include "pkg/server/backup_source.h"
 #include "pkg/server/batch_subscribers.h"
@@ -294,6 +295,10 @@ void KvReplica::Write(std::string_view batch, ReplyDone done) {
   if (no_room_.load(std::memory_order_relaxed)) {
     refused_growth_.Increment(static_cast<double>(kv::RefuseGrowth(draft, env_.engine)));
   }
+  kv::WideRefusals wide;
+  if (apply_level() < kWideWriteLevel) {
+    wide = kv::RefuseWideWrites(draft, env_.engine, options_.shard.local.op_memory);
+  }
   if (!throttle_.Admit(draft)) {
     return done(Payload(
         Refusal(batch, header->seq, absl::UnavailableError("a slot migration is catching up"))));
@@ -309,16 +314,17 @@ void KvReplica::Write(std::string_view batch, ReplyDone done) {
   }
   batch = draft.Encoded();
   std::string head(batch.substr(0, std::min<size_t>(batch.size(), 64)));
-  proposer_.Propose(kv::EntryKind::kStampedBatch, StampFor(batch, *calendar), batch,
-                    [this, head = std::move(head), seq = header->seq, marks = std::move(marks),
-                     done = std::move(done)](absl::StatusOr<Payload> r) mutable {
-                      // The next leader has the reply that the log asks for.
-                      if (failed_) return done(absl::AbortedError("this replica is damaged"));
-                      if (r.ok() && !marks.empty()) waiters_.NoteResults(marks, r->view());
-                      if (r.ok()) return done(readers_.Track(*std::move(r)));
-                      if (absl::IsAborted(r.status())) return done(std::move(r));
-                      done(Payload(Refusal(head, seq, r.status())));
-                    });
+  proposer_.Propose(
+      kv::EntryKind::kStampedBatch, StampFor(batch, *calendar), batch,
+      [this, head = std::move(head), seq = header->seq, marks = std::move(marks),
+       wide = std::move(wide), done = std::move(done)](absl::StatusOr<Payload> r) mutable {
+        // The next leader has the reply that the log asks for.
+        if (failed_) return done(absl::AbortedError("this replica is damaged"));
+        if (r.ok() && !marks.empty()) waiters_.NoteResults(marks, r->view());
+        if (r.ok()) return done(readers_.Track(kv::ExplainWideRefusals(wide, *std::move(r))));
+        if (absl::IsAborted(r.status())) return done(std::move(r));
+        done(Payload(Refusal(head, seq, r.status())));
+      });
 }
 
 std::string KvReplica::StampFor(std::string_view batch, const exec::LogCalendar& calendar) {

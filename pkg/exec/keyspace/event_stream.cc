@@ -142,28 +142,30 @@ bool RuleSelects(Work& work, const redis::StreamRule& rule, const KeyEvent& even
          PricedGlobMatch(work, rule.pattern, event.key);
 }
 
-absl::Status AppendEventsOf(Keyspace& keys, uint8_t database, std::span<const KeyEvent> events) {
+absl::Status AppendEventsOf(Keyspace& keys, uint8_t database, const KeyEvents& events) {
   Environment& env = keys.work().env();
   KDB_ASSIGN_OR_RETURN(std::optional<EventRule> record, ReadEventRule(env.reader, database));
   if (!record) return absl::OkStatus();
-  std::vector<const KeyEvent*> selected;
-  for (const KeyEvent& event : events) {
-    if (event.database == database && RuleSelects(keys.work(), record->rule, event)) {
-      selected.push_back(&event);
-    }
-  }
-  if (selected.empty()) return absl::OkStatus();
+  std::vector<bool> selected;
+  events.ForEach([&](const KeyEvent& event) {
+    selected.push_back(event.database == database && RuleSelects(keys.work(), record->rule, event));
+  });
+  const auto count = static_cast<uint64_t>(std::count(selected.begin(), selected.end(), true));
+  if (count == 0) return absl::OkStatus();
   KDB_ASSIGN_OR_RETURN(const uint64_t max_bytes, MaxEventStreamBytes(env, database));
   Stream stream(keys.work());
   const absl::Status opened = keys.OpenIgnoringCopies(record->rule.key, database, stream);
   if (redis::IsClientError(opened)) {  // the key has another type
-    record->lost += selected.size();
-    record->unreported += selected.size();
+    record->lost += count;
+    record->unreported += count;
   } else {
     KDB_RETURN_IF_ERROR(opened);
     const bool existed = stream.exists();
     EventStream out(stream, *record, StreamWallTime(env, env.now_ms));
-    for (const KeyEvent* event : selected) out.Add(*event);
+    size_t next = 0;
+    events.ForEach([&](const KeyEvent& event) {
+      if (selected[next++]) out.Add(event);
+    });
     out.Trim(max_bytes);
     keys.Save(stream, /*event=*/{});
     if (existed) keys.Wake(stream);
@@ -184,6 +186,7 @@ absl::StatusOr<size_t> ExpiredValueBytes(const Keyspace& keys, std::string_view 
 }  // namespace
 
 absl::Status ExpectExpiredValues(Call& call) {
+  if (call.env.level >= kWideWriteLevel) return absl::OkStatus();
   // A script's commands come here one by one.
   if (!redis::Writes(call.command) || redis::RunsScript(call.command)) return absl::OkStatus();
   const size_t keys_that_fit = std::max<size_t>(call.env.max_op_bytes / kMaxEventValueBytes, 1);
@@ -201,18 +204,16 @@ absl::Status ExpectExpiredValues(Call& call) {
 }
 
 absl::StatusOr<int64_t> AppendEvents(Environment& env) {
-  const std::vector<KeyEvent> events = std::exchange(env.events, {});
+  const KeyEvents events = std::exchange(env.events, {});
   if (KDB_MUTANT(events_only_on_leader) && !(env.outbox != nullptr && env.outbox->open())) return 0;
-  redis::DatabaseSet databases;
-  for (const KeyEvent& event : events) databases.set(event.database);
   int64_t steps = 0;
   for (uint8_t database = 1; database < redis::kDatabases; ++database) {
-    if (!databases[database]) continue;
+    if (!events.databases()[database]) continue;
     Keyspace keys(env);
     keys.work().LiftLimits();
     const absl::StatusOr<bool> finished =
         RunStep(env, [&] { return AppendEventsOf(keys, database, events); });
-    env.events.clear();  // those of the stream's own key
+    env.events.Clear();  // those of the stream's own key
     KDB_RETURN_IF_ERROR(finished.status());
     KDB_CHECK(*finished, "a limit interrupted the append of events");
     steps += keys.work().steps();

@@ -12,9 +12,9 @@ namespace kdb::exec {
 
 struct Call;
 
-// Throws an Interruption if the last values of the command's expired keys pass op-memory. Their
-// events hold these values, and no limit may interrupt the command once it has written. So this
-// comes before the command. An error is the engine's, or MissedRecord.
+// Below kWideWriteLevel, throws an Interruption if the last values of the command's expired keys
+// pass op-memory. Their events hold these values, and no limit may interrupt the command once it
+// has written. So this comes before the command. An error is the engine's, or MissedRecord.
 absl::Status ExpectExpiredValues(Call& call);
 
 // Empties `env.events` into the streams, and returns the steps that this took. No collection may be

@@ -137,6 +137,7 @@ TEST_F(EventStreamTest, NoLimitOfTheCommandInterruptsTheAppend) {
 }
 
 TEST_F(EventStreamTest, TheValuesOfACommandsExpiredKeysMustFitInOpMemory) {
+  shard_.set_level(kWideWriteLevel - 1);
   SetRule("events");
   const std::string value(kMaxEventValueBytes, 'v');
   for (const char* key : {"a", "b", "c"}) shard_(fmt::format("SET {} {} PX 1", key, value));

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "pkg/base/status.h"
+#include "pkg/exec/budget.h"
 #include "pkg/exec/keyspace/event_stream.h"
 #include "pkg/exec/keyspace/expiry_index.h"
 #include "pkg/exec/keyspace/field_expiry.h"
@@ -13,18 +14,27 @@
 namespace kdb::exec {
 namespace {
 
+constexpr size_t kBytesPerExpiryEvent = 128;  // belongs to the apply level
+
 struct DueList {
-  std::vector<DueKey> keys;
-  std::vector<int64_t> times_ms;  // of those keys
+  bool full() const { return keys.size() >= limit || key_bytes >= max_key_bytes; }
+
+  size_t limit;
+  size_t max_key_bytes;
+  std::vector<DueKey> keys = {};
+  std::vector<int64_t> times_ms = {};  // of those keys
+  size_t key_bytes = 0;
 };
 
-// Adds the keys of a partition that are due until there are `limit`.
-absl::Status DueKeys(const Environment& env, Partition partition, size_t limit, DueList* list) {
-  const ExpiryIndex index{env.reader, partition, RecordKind::kExpiry};
+// Adds the keys of a partition that are due until the list is full.
+absl::Status DueKeys(const Environment& env, Partition partition, DueList* list) {
+  const size_t bytes_left = list->max_key_bytes - std::min(list->max_key_bytes, list->key_bytes);
+  const ExpiryIndex index{env.reader, partition, RecordKind::kExpiry, bytes_left};
   KDB_ASSIGN_OR_RETURN(DueRecords due,
                        index.DueAndFree(env.expiries->of(partition), HiddenUntil(env),
-                                        limit - list->keys.size(), env.slots));
+                                        list->limit - list->keys.size(), env.slots));
   for (DueRecord& record : due.records) {
+    list->key_bytes += record.key.size();
     list->keys.push_back({std::move(record.key), partition.database});
     list->times_ms.push_back(record.ms);
   }
@@ -33,36 +43,40 @@ absl::Status DueKeys(const Environment& env, Partition partition, size_t limit, 
 }
 
 absl::StatusOr<DueList> AllDueKeys(const Environment& env, size_t limit, shard::Slot* slot) {
-  DueList list;
-  const std::vector<DueKey>& keys = list.keys;
-  for (int visited = 0; visited < shard::kSlots && keys.size() < limit; ++visited) {
+  DueList list{.limit = limit, .max_key_bytes = MaxDueKeyBytes(env)};
+  for (int visited = 0; visited < shard::kSlots && !list.full(); ++visited) {
     *slot %= shard::kSlots;
     for (const Partition partition : PartitionsOf(*slot)) {
       if (!env.slots.owned()[*slot]) env.expiries->Found(partition, kNoExpiry);
       if (env.expiries->of(partition) > HiddenUntil(env) || env.slots.lent()[*slot]) continue;
-      KDB_RETURN_IF_ERROR(DueKeys(env, partition, limit, &list));
+      KDB_RETURN_IF_ERROR(DueKeys(env, partition, &list));
     }
-    if (keys.size() < limit) *slot = (*slot + 1) % shard::kSlots;
+    if (!list.full()) *slot = (*slot + 1) % shard::kSlots;
   }
   return list;
 }
 
-// Returns false if the budget for events has left some keys to a later step.
+// Whether a key of this database has to wait for a later step. The first key never does.
+bool IsOverBudget(const Environment& env, uint8_t database, size_t budget_bytes) {
+  if (env.level >= kWideWriteLevel && OpBytes(env) >= env.limits.expiry_step_bytes) return true;
+  return env.streamed[database] && !env.events.empty() &&
+         env.events.bytes() + env.events.size() * kBytesPerExpiryEvent >= budget_bytes;
+}
+
+// Returns false if a budget has left some keys to a later step.
 absl::StatusOr<bool> DeleteDueKeys(Environment& env, const DueList& due, size_t budget_bytes) {
   Keyspace keyspace(env);
   Entry entry;
-  size_t event_bytes = 0;
   bool complete = true;
+  if (env.level >= kWideWriteLevel) BeginOp(env);
   for (size_t i = 0; i < due.keys.size(); ++i) {
     const auto& [key, database] = due.keys[i];
-    if (env.streamed[database] && !env.events.empty() && event_bytes >= budget_bytes) {
+    if (IsOverBudget(env, database, budget_bytes)) {
       env.expiries->Lower(PartitionOf(key, database), due.times_ms[i]);
       complete = false;
       continue;
     }
-    size_t counted = env.events.size();
     KDB_RETURN_IF_ERROR(keyspace.FindForWrite(key, database, &entry));
-    while (counted < env.events.size()) event_bytes += env.events[counted++].bytes();
   }
   KDB_RETURN_IF_ERROR(keyspace.status());
   return complete;
@@ -80,9 +94,9 @@ absl::StatusOr<size_t> DeleteExpired(Environment& env, size_t limit, size_t budg
   KDB_ASSIGN_OR_RETURN(const size_t fields, DeleteDueFields(env, limit, budget_bytes, &field_slot));
   if (!env.events.empty()) KDB_RETURN_IF_ERROR(AppendEvents(env).status());
   // Otherwise every step would begin at the same slot, and later slots could wait for ever.
-  if (env.background && due.keys.size() < limit) *slot = field_slot;
+  if (env.background && !due.full()) *slot = field_slot;
   const size_t deleted = due.keys.size() + fields;
-  return complete ? deleted : std::max(deleted, limit);
+  return complete && !due.full() ? deleted : std::max(deleted, limit);
 }
 
 }  // namespace kdb::exec

@@ -22,6 +22,7 @@ struct DueRecord {
 struct DueRecords {
   std::vector<DueRecord> records;  // the same on all replicas
   int64_t next_ms = kNoExpiry;     // no other record is due earlier; replicas may differ
+  size_t key_bytes = 0;            // that count for ExpiryIndex::max_key_bytes
 };
 
 struct ExpiryIndex {
@@ -37,6 +38,8 @@ struct ExpiryIndex {
   const storage::Reader& reader;
   Partition partition = 0;
   RecordKind kind = RecordKind::kExpiry;  // or kFieldExpiry
+  size_t max_key_bytes = SIZE_MAX;        // a list also ends once its keys have this many bytes
+  const SlotAccess* locks = nullptr;      // if set, the bytes of locked keys do not count
 };
 
 }  // namespace kdb::exec

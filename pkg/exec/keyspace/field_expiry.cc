@@ -34,7 +34,7 @@ absl::StatusOr<size_t> DeleteFieldsOf(Environment& env, Partition partition, con
 
 absl::StatusOr<size_t> DeleteFieldsIn(Environment& env, Partition partition, size_t limit,
                                       size_t budget_bytes) {
-  const ExpiryIndex index{env.reader, partition, RecordKind::kFieldExpiry};
+  const ExpiryIndex index{env.reader, partition, RecordKind::kFieldExpiry, MaxDueKeyBytes(env)};
   KDB_ASSIGN_OR_RETURN(const DueRecords due, index.DueAndFree(env.expiries->of_fields(partition),
                                                               HiddenUntil(env), limit, env.slots));
   env.expiries->FoundFields(partition, due.next_ms);

@@ -30,6 +30,8 @@ class IndexedPage {
   uint64_t count() const { return height() == 0 ? entries() : count_; }
   // The bytes that its buffers take.
   size_t memory() const;
+  // Frees the room that its bytes had for growing.
+  void ShrinkToFit() { bytes_.shrink_to_fit(); }
 
   PageEntry At(size_t index) const;
   std::string_view KeyAt(size_t index) const;

@@ -46,7 +46,6 @@ absl::StatusOr<bool> Keyspace::Exists(std::string_view key, Entry* scratch) cons
   if (env_.writer == nullptr) {
     std::string& head_key = scratch->head_key_;
     HeadKey(PartitionOf(key, env_.database), key, &head_key);
-    // The key cache is not trusted about an absent key, because it may have missed a damaged table.
     KDB_ASSIGN_OR_RETURN(const std::optional<char> tag, env_.reader.FirstByte(head_key));
     if (tag && IsPlainString(*tag)) return true;
   }
@@ -55,6 +54,7 @@ absl::StatusOr<bool> Keyspace::Exists(std::string_view key, Entry* scratch) cons
 }
 
 absl::Status Keyspace::FindForWrite(std::string_view key, uint8_t database, Entry* entry) {
+  CheckWideWrite();
   KDB_RETURN_IF_ERROR(Load(key, database, entry));
   if (entry->found_ && Expired(*entry)) {
     Rev();
@@ -80,6 +80,7 @@ absl::Status Keyspace::FindToReplace(std::string_view key, Entry* entry) {
   std::optional<WithoutValues> names_only;
   if (!env_.streamed[env_.database]) names_only.emplace(env_);
   if (env_.in_script()) return FindForWrite(key, entry);
+  CheckWideWrite();
   entry->user_key_ = key;
   entry->partition_ = PartitionOf(key, env_.database);
   HeadKey(entry->partition_, key, &entry->head_key_);
@@ -179,10 +180,8 @@ void Keyspace::Tell(redis::EventClass event_class, std::string_view event, const
   const uint8_t database = entry.partition_.database;
   if (env_.outbox != nullptr) env_.outbox->Notify(event_class, event, entry.user_key_, database);
   if (!env_.streamed[database]) return;
-  env_.events.push_back(
-      {database, event_class, std::string(event), std::string(entry.user_key_), {}});
-  if (last_value && last_value->size() <= kMaxEventValueBytes)
-    env_.events.back().value = *last_value;
+  if (last_value && last_value->size() > kMaxEventValueBytes) last_value.reset();
+  env_.events.Add({database, event_class, event, entry.user_key_, last_value});
 }
 
 void Keyspace::TellStored(const Entry& entry, std::optional<int64_t> expire_ms) {

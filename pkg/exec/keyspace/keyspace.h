@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -14,6 +15,7 @@
 #include "pkg/exec/executor.h"
 #include "pkg/exec/keyspace/encoding.h"
 #include "pkg/exec/keyspace/group_times.h"
+#include "pkg/exec/wide_write.h"
 #include "pkg/exec/work.h"
 
 namespace kdb::exec {
@@ -136,6 +138,13 @@ class Keyspace {
   Work& work() { return work_; }
   // The first error of the engine in a function that returns none. Nothing may be kept after one.
   const absl::Status& status() const { return status_; }
+
+  // For a wide write. From now on, each look-up for a write first calls CheckWideWrite, which
+  // throws an Interruption if the command has changed too much.
+  void BeginWideWrite() { wide_write_.emplace(env_); }
+  void CheckWideWrite() const {
+    if (wide_write_) wide_write_->Check();
+  }
 
   // Not found when the key's time has come. `key` must live as long as the entry is used.
   absl::Status Find(std::string_view key, Entry* entry) const;
@@ -277,6 +286,7 @@ class Keyspace {
   Environment& env_;
   const redis::Command* const command_;
   Work work_;
+  std::optional<WideWrite> wide_write_;
   absl::Status status_;
   uint64_t rev_ = 0;
   std::string key_buffer_;

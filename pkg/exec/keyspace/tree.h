@@ -94,6 +94,8 @@ class Tree {
   void InsertAtPath(const PageEntry& entry);
   // Gives `entry` a new leaf beside the one at the end of path_.
   void AddLeaf(const PageEntry& entry, Edge edge);
+  // Frees the spare room of a page that has stopped growing, if the command changes many.
+  void Compact(IndexedPage& page) const;
   bool Overflows(const Node& node) const;
   void SplitPath(Edge edge);
   void SplitChild(Node& parent, size_t index, Edge edge);

@@ -92,10 +92,11 @@ void Tree::InsertAtPath(const PageEntry& entry) {
 
 // The full leaf stays as it is. So a queue of large elements writes each of them once.
 void Tree::AddLeaf(const PageEntry& entry, Edge edge) {
-  const IndexedPage& full = path_.back().node->page;
+  IndexedPage& full = path_.back().node->page;
   path_.pop_back();
   const auto [parent, index] = path_.back();
   parent->page.SetCount(index, full.count());
+  Compact(full);
   Node leaf;
   leaf.page.Insert(0, entry);
   std::unique_ptr<Node> added = NewChild(std::move(leaf));
@@ -108,6 +109,12 @@ void Tree::AddLeaf(const PageEntry& entry, Edge edge) {
     parent->page.SetKey(0, separator);
     parent->InsertChild(0, {}, std::move(added));
   }
+}
+
+// Shrinking copies the page, so one with a large element stays as it is.
+void Tree::Compact(IndexedPage& page) const {
+  constexpr size_t kMuchHeldBytes = 1 << 20, kLargePageBytes = 64 << 10;
+  if (work_.held() > kMuchHeldBytes && page.bytes().size() < kLargePageBytes) page.ShrinkToFit();
 }
 
 void Tree::Replace(uint64_t rank, std::string_view value) {
