@@ -15,8 +15,8 @@
 #include "operator/tasks/pods.h"
 #include "operator/tasks/role/logins.h"
 #include "operator/tasks/tasks.h"
+#include "pkg/base/password_lines.h"
 #include "pkg/base/random.h"
-#include "pkg/base/text.h"
 
 namespace kdb::tasks {
 namespace {
@@ -35,6 +35,15 @@ constexpr size_t kPasswordLength = 24;
 constexpr std::chrono::seconds kPasswordLoadTime{20};
 constexpr int64_t kPasswordReminderMillis = 5000;
 constexpr char kPasswordReminder[] = "kdb.eraft.io/password-reminder";
+
+absl::StatusOr<PasswordLines> PasswordLinesOf(const kube::Json& secret, const std::string& key) {
+  const kube::Json& data = kube::PartAt(secret, "/data");
+  std::string content;
+  if (data.is_object() && !absl::Base64Unescape(data.value(key, ""), &content)) {
+    return absl::InvalidArgumentError("it is not in base64");
+  }
+  return ParsePasswordLines(content);
+}
 
 // Clients may know the password of this Secret, so a new one would lock them out.
 bool WasInUse(const Scope& scope, const std::string& secret) {
@@ -118,13 +127,8 @@ std::string NewPassword() {
 }
 
 std::string FirstPassword(const kube::Json& secret, const std::string& key) {
-  const kube::Json& data = kube::PartAt(secret, "/data");
-  std::string content;
-  if (!data.is_object() || !absl::Base64Unescape(data.value(key, ""), &content)) return {};
-  for (std::string_view line : LinesOf(TextOf(content).value_or(""))) {
-    if (!Trim(line).empty()) return std::string(line);
-  }
-  return {};
+  const absl::StatusOr<PasswordLines> lines = PasswordLinesOf(secret, key);
+  return lines.ok() ? lines->passwords.front() : "";
 }
 
 Outcome KeepPassword(Scope& scope) {
@@ -148,10 +152,13 @@ Outcome KeepPassword(Scope& scope) {
     if (!secret.ok()) return Refused(made, secret.status());
   }
   if (!secret.ok()) return ApiError(secret.status());
-  scope.password = FirstPassword(*secret, cluster.auth_key);
-  if (!scope.password.empty()) return Done();
-  return LateSecret(fmt::format("the Secret {} has no password in UTF-8 under the key \"{}\"", name,
-                                cluster.auth_key));
+  const absl::StatusOr<PasswordLines> lines = PasswordLinesOf(*secret, cluster.auth_key);
+  if (!lines.ok()) {
+    return LateSecret(fmt::format("the Secret {}, key \"{}\": {}", name, cluster.auth_key,
+                                  std::string(lines.status().message())));
+  }
+  scope.password = lines->passwords.front();
+  return Done();
 }
 
 Outcome ApplyConnection(Scope& scope) {

@@ -9,7 +9,7 @@ namespace kdb::tasks {
 
 // Takes every character from the operating system's randomness.
 std::string NewPassword();
-// Proxies accept every line that is not blank. Applications get the first. Empty: there is none.
+// Proxies accept all passwords under the key. Applications get the first. Empty: there is none.
 std::string FirstPassword(const kube::Json& secret, const std::string& key);
 
 }  // namespace kdb::tasks

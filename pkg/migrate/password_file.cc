@@ -5,11 +5,9 @@
 #include <cerrno>
 #include <filesystem>
 #include <fstream>
-#include <string_view>
 #include <system_error>
-#include <vector>
 
-#include "pkg/base/text.h"
+#include "pkg/base/password_lines.h"
 
 namespace kdb::migrate {
 
@@ -27,12 +25,10 @@ absl::StatusOr<std::string> ReadPasswordFile(const std::string& path) {
   std::string content(kMaxPasswordFileBytes + 1, '\0');
   content.resize(file.read(content.data(), std::ssize(content)).gcount());
   if (content.size() > kMaxPasswordFileBytes) return refuse("the file is too large for a password");
-  const absl::StatusOr<std::string_view> text = TextOf(content);
-  if (!text.ok()) return refuse(std::string(text.status().message()));
-  std::vector<std::string_view> lines = LinesOf(*text);
-  std::erase_if(lines, [](std::string_view line) { return Trim(line).empty(); });
-  if (lines.size() == 1) return std::string(lines[0]);
-  return refuse(lines.empty() ? "the file is empty" : "the file must have only one line");
+  const absl::StatusOr<PasswordLines> lines = ParsePasswordLines(content);
+  if (!lines.ok()) return refuse(std::string(lines.status().message()));
+  if (lines->passwords.size() > 1) return refuse("the file must have only one password");
+  return lines->passwords.front();
 }
 
 }  // namespace kdb::migrate

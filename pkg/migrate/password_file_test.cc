@@ -26,7 +26,7 @@ class PasswordFileTest : public ::testing::Test {
 };
 
 TEST_F(PasswordFileTest, ReadsFilesAsPeopleSaveThem) {
-  for (const char* content : {"a b", "a b\n", "a b\r\n\r\n",
+  for (const char* content : {"a b", "a b\n", "a b\r\n\r\n", "# note\na b\n",
                               "\xEF\xBB\xBF"
                               "a b\n"}) {
     EXPECT_EQ(ReadWith(content), "a b");
@@ -34,8 +34,8 @@ TEST_F(PasswordFileTest, ReadsFilesAsPeopleSaveThem) {
 }
 
 TEST_F(PasswordFileTest, NamesTheCauseAndNotTheContent) {
-  EXPECT_THAT(ReadWith(" \n"), HasSubstr("is empty"));
-  EXPECT_THAT(ReadWith("secret\nsecret"), HasSubstr("only one line"));
+  EXPECT_THAT(ReadWith(" \n"), HasSubstr("has no password"));
+  EXPECT_THAT(ReadWith("secret\nsecret"), HasSubstr("only one password"));
   EXPECT_THAT(ReadWith("secret\nsecret"), ::testing::Not(HasSubstr("secret")));
   EXPECT_THAT(ReadWith("\xFF\xFEs"), HasSubstr("UTF-16"));
   EXPECT_THAT(ReadWith(std::string(1 << 17, 's')), HasSubstr("too large"));

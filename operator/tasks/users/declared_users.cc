@@ -9,7 +9,7 @@
 #include "operator/tasks/users/user_secrets.h"
 #include "pkg/acl/acl_file.h"
 #include "pkg/acl/user.h"
-#include "pkg/base/text.h"
+#include "pkg/base/password_lines.h"
 
 namespace kdb::tasks {
 namespace {
@@ -46,17 +46,24 @@ Outcome ReadAclFile(Scope& scope, Declaration* declaration) {
 }
 
 // A password may have spaces, so it becomes a rule as its hash.
-Outcome AddPasswords(Scope& scope, const std::string& secret, acl::User* user) {
+Outcome AddPasswords(Scope& scope, const std::string& secret, Declaration* declaration,
+                     acl::User* user) {
   std::string content;
   if (Outcome outcome = ReadKey(scope, secret, api::kPasswordKey, &content); !outcome.done()) {
     return outcome;
   }
-  std::vector<std::string> rules;
-  for (const std::string_view line : LinesOf(TextOf(content).value_or(""))) {
-    if (!Trim(line).empty()) rules.push_back("#" + acl::HashPassword(line));
+  const absl::StatusOr<PasswordLines> lines = ParsePasswordLines(content);
+  if (!lines.ok()) {
+    return LateSecret(
+        fmt::format("the Secret {}: {}", secret, std::string(lines.status().message())));
   }
-  if (rules.empty()) {
-    return LateSecret(fmt::format("the Secret {} has no password in UTF-8", secret));
+  if (!lines->ignored.empty()) {
+    declaration->ignored = fmt::format("in the Secret {}, {}", secret, lines->ignored);
+  }
+  std::vector<std::string> rules;
+  rules.reserve(lines->passwords.size());
+  for (const std::string& password : lines->passwords) {
+    rules.push_back("#" + acl::HashPassword(password));
   }
   const absl::Status status =
       user->Apply(std::vector<std::string_view>(rules.begin(), rules.end()));
@@ -88,7 +95,8 @@ Outcome ReadUserObject(Scope& scope, Declaration* declaration) {
   if (!user.ok()) return InvalidUser("spec.rules", user.status());
   const std::string secret = kube::TextAt(object, "/spec/passwordSecretName");
   if (!secret.empty()) {
-    if (Outcome outcome = AddPasswords(scope, secret, &*user); !outcome.done()) return outcome;
+    Outcome outcome = AddPasswords(scope, secret, declaration, &*user);
+    if (!outcome.done()) return outcome;
   }
   const bool has_login = user->nopass() || !user->hashes().empty();
   Outcome outcome = has_login ? DropUserSecret(scope, object)

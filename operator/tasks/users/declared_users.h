@@ -17,7 +17,8 @@ struct Declaration {
   // Not done: it could not be read, and its users stay as they are. It quotes no rule or password.
   Outcome outcome = {};
   std::map<std::string, std::string> rules = {};  // in canonical form, by user name
-  std::string secret = {};  // with the generated password; empty: there is none
+  std::string secret = {};   // with the generated password; empty: there is none
+  std::string ignored = {};  // names the lines of the given Secret that are no passwords
 };
 
 // Also writes the Secrets of generated passwords.

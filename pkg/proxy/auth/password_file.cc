@@ -9,6 +9,7 @@
 
 #include "pkg/acl/user.h"
 #include "pkg/base/damage.h"
+#include "pkg/base/password_lines.h"
 #include "pkg/base/text.h"
 
 namespace kdb::proxy {
@@ -24,21 +25,10 @@ bool SameSecret(std::string_view given, std::string_view valid) {
   return difference == 0;
 }
 
-// The lines that have more than blanks.
-std::vector<std::string> PasswordsIn(std::string_view text) {
-  std::vector<std::string> passwords;
-  for (std::string_view line : LinesOf(text)) {
-    if (!Trim(line).empty()) passwords.emplace_back(line);
-  }
-  return passwords;
-}
-
-void AddExtraPasswords(const std::string& path, std::vector<std::string>* passwords) {
+std::string PasswordFileContent(const std::string& path) {
   std::ostringstream content;
-  if (!path.empty()) content << std::ifstream(path, std::ios::binary).rdbuf();
-  for (std::string& extra : PasswordsIn(TextOf(content.view()).value_or(""))) {
-    if (std::ranges::count(*passwords, extra) == 0) passwords->push_back(std::move(extra));
-  }
+  content << std::ifstream(path, std::ios::binary).rdbuf();
+  return std::move(content).str();
 }
 
 }  // namespace
@@ -46,37 +36,53 @@ void AddExtraPasswords(const std::string& path, std::vector<std::string>* passwo
 Passwords::Passwords(std::string path, obs::Logger logger, std::string extra_path)
     : path_(std::move(path)), extra_path_(std::move(extra_path)), logger_(std::move(logger)) {}
 
-absl::Status Passwords::Reload() {
-  if (path_.empty()) return absl::OkStatus();
-  std::ifstream in(path_, std::ios::binary);
-  std::ostringstream content;
-  if (!in || !(content << in.rdbuf())) {
-    return absl::InvalidArgumentError(
-        fmt::format("password file {}: cannot be read, or is empty", path_));
+Passwords::Contents Passwords::Read() const {
+  return {PasswordFileContent(path_), PasswordFileContent(extra_path_)};
+}
+
+absl::Status Passwords::Reload() { return required() ? Load(Read()) : absl::OkStatus(); }
+
+absl::Status Passwords::Load(const Contents& contents) {
+  const std::string name = fmt::format("password file {}", path_);
+  if (contents.main.empty()) {
+    return absl::InvalidArgumentError(name + ": cannot be read, or is empty");
   }
-  const absl::StatusOr<std::string_view> text = TextOf(content.view());
-  if (!text.ok()) return WithContext(fmt::format("password file {}", path_), text.status());
-  std::vector<std::string> valid = PasswordsIn(*text);
-  if (valid.empty()) {
-    return absl::InvalidArgumentError(fmt::format("password file {}: has no password", path_));
+  absl::StatusOr<PasswordLines> lines = ParsePasswordLines(contents.main);
+  if (!lines.ok()) return WithContext(name, lines.status());
+  const absl::StatusOr<PasswordLines> extra = ParsePasswordLines(contents.extra);
+  const PasswordLines more = extra.value_or(PasswordLines());
+  for (const std::string& password : more.passwords) {
+    if (std::ranges::count(lines->passwords, password) == 0) lines->passwords.push_back(password);
   }
-  AddExtraPasswords(extra_path_, &valid);
-  MutexLock lock(mu_);
-  if (valid == valid_) return absl::OkStatus();
-  const bool first = valid_.empty();
-  valid_ = std::move(valid);
-  if (!IsUtf8(*text)) {
+  {
+    MutexLock lock(mu_);
+    if (std::exchange(loaded_, contents) == contents) return absl::OkStatus();
+    valid_ = lines->passwords;
+  }
+  const size_t count = lines->passwords.size();
+  logger_->info("{} was loaded: {} password{}", name, count, count == 1 ? "" : "s");
+  if (!lines->ignored.empty()) logger_->warn("{}: {}", name, lines->ignored);
+  const std::string problem = extra.ok() ? more.ignored : std::string(extra.status().message());
+  if (!contents.extra.empty() && !problem.empty()) {
+    logger_->warn("password file {}: {}", extra_path_, problem);
+  }
+  if (!IsUtf8(contents.main)) {
     logger_->warn(
-        "password file {} is not in UTF-8, but most clients send passwords in UTF-8: save it as "
-        "UTF-8 if a password with non-ASCII characters is refused",
-        path_);
+        "{} is not in UTF-8, but most clients send passwords in UTF-8: save it as UTF-8 if a "
+        "password with non-ASCII characters is refused",
+        name);
   }
-  if (!first) logger_->info("password file {} was reloaded: {} passwords", path_, valid_.size());
   return absl::OkStatus();
 }
 
 void Passwords::Check() {
-  std::string error(Reload().message());
+  if (!required()) return;
+  const Contents contents = Read();
+  {
+    MutexLock lock(mu_);
+    if (std::exchange(checked_, contents) != contents) return;
+  }
+  std::string error(Load(contents).message());
   MutexLock lock(mu_);
   if (error == logged_error_) return;
   if (error.empty()) {

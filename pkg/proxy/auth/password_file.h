@@ -1,8 +1,8 @@
-// The passwords that clients may give: every line of a file, so that two are valid while one
-// replaces the other.
+// The passwords that clients may give: those in a file, so that two are valid while one replaces
+// the other.
 #pragma once
 
-#include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -20,10 +20,11 @@ class Passwords {
   // missing or empty.
   Passwords(std::string path, obs::Logger logger, std::string extra_path = "");
 
-  // Reads the file if it changed since. On an error the passwords stay as they are; before the
-  // first success nobody gets in.
+  // Reads the files. On an error the passwords stay as they are; before the first success nobody
+  // gets in.
   absl::Status Reload();
-  // Reload, from time to time: logs an error when it appears and when it is gone.
+  // Reloads once two calls in a row find the same content, so the first part of a password that is
+  // being written never logs in. Logs an error when it appears and when it is gone.
   void Check();
   bool required() const { return !path_.empty(); }
   bool Accepts(std::string_view password) const;
@@ -31,13 +32,25 @@ class Passwords {
   std::vector<std::string> Hashes() const;
 
  private:
+  struct Contents {
+    bool operator==(const Contents&) const = default;
+
+    std::string main;  // empty if it cannot be read
+    std::string extra;
+  };
+
+  Contents Read() const;
+  absl::Status Load(const Contents& contents);
+
   const std::string path_;
   const std::string extra_path_;
   const obs::Logger logger_;
 
   mutable Mutex mu_;
   std::vector<std::string> valid_ ABSL_GUARDED_BY(mu_);
-  std::string logged_error_ ABSL_GUARDED_BY(mu_);  // that lasts
+  std::optional<Contents> loaded_ ABSL_GUARDED_BY(mu_);
+  std::optional<Contents> checked_ ABSL_GUARDED_BY(mu_);  // by the last Check
+  std::string logged_error_ ABSL_GUARDED_BY(mu_);         // that lasts
 };
 
 }  // namespace kdb::proxy

@@ -1,7 +1,7 @@
 #include "pkg/proxy/auth/password_file.h"
 
 #include <fmt/format.h>
-#include <gtest/gtest.h>
+#include <gmock/gmock.h>
 
 #include <cstdio>
 #include <fstream>
@@ -46,7 +46,8 @@ TEST_F(PasswordsTest, EveryLineIsValidAndAChangeIsRead) {
 TEST_F(PasswordsTest, AnErrorThatLastsIsLoggedOnce) {
   Write("word\n");
   ASSERT_TRUE(passwords_.Reload().ok());
-  passwords_.Check();
+  log_.str("");
+  for (int check = 0; check < 3; ++check) passwords_.Check();
   EXPECT_EQ(log_.str(), "");
   for (int i = 0; i < 2; ++i) {
     std::remove(path_.c_str());
@@ -59,6 +60,40 @@ TEST_F(PasswordsTest, AnErrorThatLastsIsLoggedOnce) {
       "info: password file {0} is readable again\n",
       path_);
   EXPECT_EQ(log_.str(), one_time + one_time);
+}
+
+TEST_F(PasswordsTest, ACommentIsNoPassword) {
+  Write("#\n# Managed by a tool\nword\n");
+  ASSERT_TRUE(passwords_.Reload().ok());
+  EXPECT_TRUE(passwords_.Accepts("word"));
+  EXPECT_FALSE(passwords_.Accepts("#"));
+  EXPECT_EQ(passwords_.Hashes().size(), 1u);
+  EXPECT_THAT(log_.str(), ::testing::HasSubstr("was loaded: 1 password\n"));
+  EXPECT_THAT(log_.str(), ::testing::HasSubstr(path_ + ": comments are ignored (line 1, 2)"));
+}
+
+TEST_F(PasswordsTest, AFileThatIsBeingWrittenIsNotLoaded) {
+  Write("old\n");
+  ASSERT_TRUE(passwords_.Reload().ok());
+  for (const char* part : {"", "n", "ne", "new"}) {
+    Write(part);
+    passwords_.Check();
+    EXPECT_FALSE(passwords_.Accepts(part));
+    EXPECT_TRUE(passwords_.Accepts("old"));
+  }
+  passwords_.Check();
+  EXPECT_TRUE(passwords_.Accepts("new"));
+  EXPECT_FALSE(passwords_.Accepts("old"));
+}
+
+TEST_F(PasswordsTest, APasswordWithAHashChangesThroughTheExtraFile) {
+  const std::string extra = directory_ / "extra";
+  Passwords both(path_, obs::NullLogger(), extra);
+  Write("new\n");
+  std::ofstream(extra) << "#old\n";
+  ASSERT_TRUE(both.Reload().ok());
+  EXPECT_TRUE(both.Accepts("#old"));
+  EXPECT_TRUE(both.Accepts("new"));
 }
 
 TEST_F(PasswordsTest, LinesAreReadAsPeopleMeanThem) {
@@ -88,7 +123,9 @@ TEST_F(PasswordsTest, AnotherEncodingIsRefusedByName) {
   EXPECT_EQ(passwords_.Reload(), absl::InvalidArgumentError(error));
   Write("old\n");
   ASSERT_TRUE(passwords_.Reload().ok());
+  log_.str("");
   Write(utf16);
+  passwords_.Check();
   passwords_.Check();
   EXPECT_TRUE(passwords_.Accepts("old"));
   EXPECT_EQ(log_.str(), "error: " + error + "; keeping the current passwords\n");
@@ -98,8 +135,8 @@ TEST_F(PasswordsTest, OtherBytesThanUtf8AreTakenAsTheyAre) {
   Write("p\xe4ss\n");
   ASSERT_TRUE(passwords_.Reload().ok());
   EXPECT_TRUE(passwords_.Accepts("p\xe4ss"));
-  EXPECT_TRUE(log_.str().starts_with("warning: password file " + path_ + " is not in UTF-8"))
-      << log_.str();
+  EXPECT_THAT(log_.str(),
+              ::testing::HasSubstr("warning: password file " + path_ + " is not in UTF-8"));
 }
 
 TEST_F(PasswordsTest, AnExtraFileAddsPasswordsWhileItExists) {
