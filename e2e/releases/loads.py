@@ -54,6 +54,14 @@ def streams(n: int) -> Step:
             (("XREADGROUP", "GROUP", "g", "c", "STREAMS", key, ">"), [[key, [[entry, [b"f", b"v"]]]]]), (("XLEN", key), integer(n))]
 
 
+def lags(n: int) -> Step:
+    """Feature version 16 lowers the group's count of read entries. Replicas must agree on the stored count."""
+    key, entry = f"{MOVED}lagging", b"%d-0" % n
+    return [(("XADD", key, "MAXLEN", 1, entry, "f", "v"), entry),
+            (("XGROUP", "CREATE" if n == 1 else "SETID", key, "g", "$", "ENTRIESREAD", 9), OK),
+            (("XSETID", key, entry, "ENTRIESADDED", 1), OK)]
+
+
 def queues(n: int) -> Step:
     """Replicas must agree on what the script's commands store. The producers' ids outlast the test, which compares XINFO."""
     script = """
@@ -130,4 +138,4 @@ def limits(n: int) -> Step:
             (("SELECT", QUEUE), OK), (("SET", "refused", n), b"-OOM")]
 
 
-LOADS: list[Load] = [strings, collections, streams, queues, expiry, scripts, script_time, cross_shard, conditions, waiters, documents, users, limits]
+LOADS: list[Load] = [strings, collections, streams, lags, queues, expiry, scripts, script_time, cross_shard, conditions, waiters, documents, users, limits]

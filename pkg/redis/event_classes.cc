@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "pkg/base/apply_levels.h"
+
 namespace kdb::redis {
 namespace {
 
@@ -14,14 +16,16 @@ constexpr uint32_t kAll = kGenericEvents | kStringEvents | kExpiredEvents | kLis
                           kSetEvents | kHashEvents | kSortedSetEvents | kStreamEvents |
                           kEvictedEvents | kOtherEvents;
 
-// In the order of CONFIG GET; 'A' stands for all before it but new keys.
+// In the order of CONFIG GET; 'A' stands for all of these.
 constexpr Letter kEvents[] = {
     {'g', kGenericEvents}, {'$', kStringEvents},    {'l', kListEvents},    {'s', kSetEvents},
     {'h', kHashEvents},    {'z', kSortedSetEvents}, {'x', kExpiredEvents}, {'e', kEvictedEvents},
-    {'t', kStreamEvents},  {'d', kOtherEvents},     {'n', kNewKeyEvents},
+    {'t', kStreamEvents},  {'d', kOtherEvents},
 };
-constexpr Letter kOthers[] = {
-    {'K', kKeyspaceChannels}, {'E', kKeyeventChannels}, {'m', kKeyMissEvents}};
+constexpr Letter kOthers[] = {{'n', kNewKeyEvents},
+                              {'K', kKeyspaceChannels},
+                              {'E', kKeyeventChannels},
+                              {'m', kKeyMissEvents}};
 
 }  // namespace
 
@@ -57,6 +61,11 @@ std::string FormatEventClasses(uint32_t classes) {
     if ((classes & letter.classes) != 0) letters += letter.letter;
   }
   return letters;
+}
+
+std::string StoredEventClasses(uint32_t classes, uint32_t level) {
+  const bool drops_new_keys = level < kNewKeyClassLevel && (classes & kAll) == kAll;
+  return FormatEventClasses(drops_new_keys ? classes & ~kNewKeyEvents : classes);
 }
 
 }  // namespace kdb::redis

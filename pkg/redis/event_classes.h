@@ -29,5 +29,7 @@ enum EventClass : uint32_t {
 std::optional<uint32_t> ParseEventClasses(std::string_view letters);
 // As CONFIG GET shows them.
 std::string FormatEventClasses(uint32_t classes);
+// As a group of that feature version stores them.
+std::string StoredEventClasses(uint32_t classes, uint32_t level);
 
 }  // namespace kdb::redis

@@ -97,11 +97,8 @@ absl::StatusOr<std::optional<StreamRule>> ParseStreamRule(std::string_view text)
 }
 
 std::string FormatStreamRule(const StreamRule& rule) {
-  // Like Redis, FormatEventClasses would drop n after A.
-  const std::string letters = FormatEventClasses(rule.classes & ~kNewKeyEvents) +
-                              FormatEventClasses(rule.classes & kNewKeyEvents);
-  return fmt::format("{} CLASSES {} MATCH {} MAXLEN {}", RuleWordText(rule.key), letters,
-                     RuleWordText(rule.pattern), rule.max_length);
+  return fmt::format("{} CLASSES {} MATCH {} MAXLEN {}", RuleWordText(rule.key),
+                     FormatEventClasses(rule.classes), RuleWordText(rule.pattern), rule.max_length);
 }
 
 std::string StreamRuleError(std::string_view why) {

@@ -50,7 +50,7 @@ absl::Status KdbEvents(Call& call) {
 absl::Status KdbSetEvents(Call& call) {
   const std::optional<uint32_t> classes = redis::ParseEventClasses(call.args[1]);
   if (!classes.has_value()) return ReplyError(call, "ERR unknown event class");
-  call.env.writer->Put(EventsKey(), redis::FormatEventClasses(*classes));
+  call.env.writer->Put(EventsKey(), redis::StoredEventClasses(*classes, call.env.level));
   if (call.env.outbox != nullptr) call.env.outbox->SetEvents(*classes);
   call.reply.Ok();
   return absl::OkStatus();

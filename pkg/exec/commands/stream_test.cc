@@ -258,5 +258,16 @@ TEST_F(StreamTest, ChangesThatConcernBlockedClientsAreSignalled) {
   shard_.set_outbox(nullptr);
 }
 
+TEST_F(StreamTest, AGroupHasNeverReadMoreThanWasAdded) {
+  Add(7);
+  shard_("XGROUP CREATE s g $ ENTRIESREAD 100");
+  EXPECT_THAT(Flat("XINFO GROUPS s"), ::testing::EndsWith("entries-read 7 lag 0"));
+  shard_("XTRIM s MAXLEN 1");
+  shard_("XSETID s 5000-6 ENTRIESADDED 1");
+  EXPECT_THAT(Flat("XINFO GROUPS s"), ::testing::EndsWith("entries-read 1 lag 0"));
+  Add(2);
+  EXPECT_THAT(Flat("XINFO GROUPS s"), ::testing::EndsWith("entries-read 1 lag 2"));
+}
+
 }  // namespace
 }  // namespace kdb::exec

@@ -98,7 +98,8 @@ class Stream final : public Collection {
   uint64_t entries_added() const { return tree_.last_insertion(); }
   void SetLastId(StreamId id);
   void SetMaxDeleted(StreamId id);
-  void SetEntriesAdded(uint64_t count) { tree_.set_last_insertion(count); }
+  // Also lowers the groups' counts of read entries to it.
+  void SetEntriesAdded(uint64_t count);
 
   Ranks Groups();  // by name
   Group GroupAt(uint64_t rank);
@@ -191,6 +192,7 @@ class Stream final : public Collection {
   void ListByTime(Group& group);
   static std::array<std::string, 3> KeysOf(const Message& message);
   void Forget(const Message& message);
+  int64_t PossibleReads(int64_t entries_read) const;
   bool HasDeletionsFrom(StreamId id);
   // Counts the entries that were ever added up to `id`; -1 if that cannot be known.
   int64_t AddedUpTo(StreamId id);

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "pkg/base/apply_levels.h"
 #include "pkg/base/coding.h"
 #include "pkg/exec/types/stream.h"
 
@@ -33,7 +34,7 @@ Stream::Group Stream::GroupAt(uint64_t rank) {
   ByteReader in(record.value);
   Group group{std::string(record.key.substr(1)),
               {in.Varint(), in.Varint()},
-              ReadOptionalNumber(in),
+              PossibleReads(ReadOptionalNumber(in)),
               in.Varint()};
   if (!in.done()) group.timed_up_to = {in.Varint(), in.Varint()};
   return group;
@@ -49,7 +50,7 @@ void Stream::Put(Group& group) {
   std::string value;
   AppendVarint(value, group.last_delivered.ms);
   AppendVarint(value, group.last_delivered.sequence);
-  AppendOptionalNumber(value, group.entries_read);
+  AppendOptionalNumber(value, PossibleReads(group.entries_read));
   AppendVarint(value, group.number);
   if (group.timed_up_to != StreamId{}) {
     AppendVarint(value, group.timed_up_to.ms);
@@ -67,6 +68,25 @@ void Stream::Remove(const Group& group) {
 }
 
 // --- A group's progress. It is unknown in the same cases as in Redis.
+
+// A higher count would make the lag negative, and Redis 8 would refuse the stream's DUMP.
+int64_t Stream::PossibleReads(int64_t entries_read) const {
+  if (work_.env().level < kLagLevel || std::cmp_less(entries_read, entries_added())) {
+    return entries_read;
+  }
+  return static_cast<int64_t>(entries_added());
+}
+
+void Stream::SetEntriesAdded(uint64_t count) {
+  const bool lowers = count < entries_added();
+  tree_.set_last_insertion(count);
+  if (!lowers || work_.env().level < kLagLevel) return;
+  const Ranks groups = Groups();
+  for (uint64_t rank = groups.first; rank < groups.last; ++rank) {
+    Group group = GroupAt(rank);
+    if (std::cmp_equal(group.entries_read, count)) Put(group);
+  }
+}
 
 bool Stream::HasDeletionsFrom(StreamId id) {
   return max_deleted() != StreamId{} && id <= max_deleted();
