@@ -6,7 +6,9 @@
 
 #include <nlohmann/json.hpp>
 
+#include "pkg/ctl/status/survey.h"
 #include "pkg/rpc/channel.h"
+#include "pkg/shard/feature_versions.h"
 #include "proto/shard.grpc.pb.h"
 
 namespace kdb::ctl {
@@ -82,6 +84,20 @@ TEST(ClusterTest, ASecondRunIsNamedEvenIfItsMemberIsSilent) {
   const std::string printed = ::testing::internal::GetCapturedStdout();
   ASSERT_TRUE(status.ok()) << status;
   EXPECT_EQ(nlohmann::json::parse(printed)["members"][0]["second_runs"].dump(), R"(["10.0.0.9"])");
+}
+
+TEST(ClusterTest, AMemberBelowTheFloorGetsTheUpgradeStep) {
+  shardpb::StatusReply old = Server::Follower();
+  old.set_known_apply_level(shard::kFloor.meta - 1);
+  (*old.mutable_second_runs())[0] = "10.0.0.9";
+  const Server server(old);
+  catalog::Catalog catalog;
+  catalog::Member* member = catalog.mutable_meta()->add_members();
+  member->set_uuid("new");
+  member->set_address(server.address());
+  const MemberRow row = AskMembers(catalog, {}).at(0);
+  EXPECT_TRUE(row.trouble.starts_with("it runs a release before")) << row.trouble;
+  EXPECT_TRUE(row.second_runs.empty());
 }
 
 TEST(ClusterTest, LagCountsEntriesThatAMemberHasNotReceived) {

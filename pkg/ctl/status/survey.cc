@@ -10,6 +10,7 @@
 #include "pkg/rpc/limits_client.h"
 #include "pkg/shard/database.h"
 #include "pkg/shard/database_limit.h"
+#include "pkg/shard/feature_versions.h"
 #include "pkg/shard/goal.h"
 #include "pkg/shard/group_name.h"
 
@@ -41,10 +42,17 @@ void FillLeadersViews(std::vector<MemberRow>& rows) {
   for (MemberRow& row : rows) row.seen = seen[{row.gid, row.id}];
 }
 
+// Returns the upgrade step for a member whose release is below the floor.
+absl::Status CheckMembersRelease(const MemberRow& row) {
+  const uint32_t known = row.status->known_apply_level();  // 0: it does not tell
+  return known == 0 ? absl::OkStatus() : shard::CheckRelease("it", row.gid, known);
+}
+
+// A member below the floor takes each member that refuses its hello for a second process.
 void FillSecondRuns(std::vector<MemberRow>& rows) {
   std::map<std::pair<uint64_t, uint64_t>, std::set<std::string>> hosts;  // by gid and id
   for (const MemberRow& row : rows) {
-    if (!row.status) continue;
+    if (!row.status || !CheckMembersRelease(row).ok()) continue;
     for (const auto& run : row.status->second_runs())
       hosts[{row.gid, run.first}].insert(run.second);
   }
@@ -150,6 +158,11 @@ std::vector<MemberRow> AskMembers(const catalog::Catalog& catalog, const tls::Po
   }
   FillLags(rows);
   FillSecondRuns(rows);
+  for (MemberRow& row : rows) {
+    if (row.status && row.trouble.empty()) {
+      row.trouble = std::string(CheckMembersRelease(row).message());
+    }
+  }
   FillLeadersViews(rows);
   return rows;
 }
