@@ -39,6 +39,8 @@ USER 65532:65532
 
 # Only a standalone reads these. With these internal ports, kdbctl finds its servers without arguments.
 ENV KDB_BIND=* KDB_INTERNAL_PORT=12306
+# As in the image of Redis: clients of a container never come from loopback, and the published ports decide who reaches it.
+ENV KDB_PROTECTED_MODE=false
 # A new volume gets the mode of /data, so any user can write to it.
 VOLUME /data
 EXPOSE 6379

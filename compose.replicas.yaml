@@ -24,14 +24,14 @@ x-stateless: &stateless
 
 x-meta: &meta
   <<: *program
-  command: kdb-meta --data-dir /data --listen 0.0.0.0:8080
+  command: kdb-meta --data-dir /data --listen 0.0.0.0:8080 --tls off
 
 # The disk is shared with other programs, so kv servers accept writes until it is almost full.
 x-kv: &kv
   <<: *program
   command: >
     kdb-kv --data-dir /data --listen 0.0.0.0:8088 --meta meta-1:8080,meta-2:8080,meta-3:8080
-    --disk-warn 95 --disk-full 99
+    --tls off --disk-warn 95 --disk-full 99
 
 services:
   meta-1: {<<: *meta, volumes: ["meta-1:/data"]}

@@ -8,5 +8,6 @@ admin-listen: 127.0.0.1:9088
 # All meta servers.
 meta: [127.0.0.1:8080]
 
-# Mutual TLS between servers; set it before other machines can reach any. `kdbctl certs issue` makes the files.
+# Mutual TLS between servers. `kdbctl certs issue` makes the files. Without it, only root and the user eraftkdb get in, and only
+# on loopback. On a trusted network you can write `tls: off` instead, which admits everybody.
 #tls-dir: /etc/eraftkdb/tls/kv

@@ -5,5 +5,6 @@ data-dir: /var/lib/eraftkdb/meta
 listen: 127.0.0.1:8080
 admin-listen: 127.0.0.1:9080
 
-# Mutual TLS between servers; set it before other machines can reach any. `kdbctl certs issue` makes the files.
+# Mutual TLS between servers. `kdbctl certs issue` makes the files. Without it, only root and the user eraftkdb get in, and only
+# on loopback. On a trusted network you can write `tls: off` instead, which admits everybody.
 #tls-dir: /etc/eraftkdb/tls/meta

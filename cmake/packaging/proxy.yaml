@@ -1,6 +1,6 @@
 # Settings of kdb-proxy. `kdb-proxy --help` lists all.
 
-# Redis clients connect here. Set password-file before other machines can.
+# Redis clients connect here. Until you set password-file, clients of other machines are refused.
 listen: 127.0.0.1:6379
 admin-listen: 127.0.0.1:9079
 

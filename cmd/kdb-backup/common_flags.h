@@ -3,6 +3,7 @@
 #pragma once
 
 #include <algorithm>
+#include <iostream>
 #include <string>
 #include <vector>
 
@@ -37,6 +38,16 @@ inline void AddProxyLogin(CLI::App& verb, Login& login) {
   verb.add_option("--password", login.password, "The proxy's password")
       ->type_name("PASSWORD")
       ->envname("KDB_PASSWORD");
+  verb.add_flag_callback(
+      "--password-stdin",
+      [&login] {
+        std::getline(std::cin, login.password);
+        if (login.password.ends_with('\r')) login.password.pop_back();
+        if (!login.password.empty()) return;
+        throw CLI::ValidationError(
+            "--password-stdin: standard input has no password; kubectl exec and docker need -i");
+      },
+      "Read that password from the first line of standard input");
   verb.add_flag("--tls", login.tls, "Use TLS; --cacert and --cert imply it");
   verb.add_option("--cacert", login.tls_files.authorities,
                   "File with the CAs of the proxy's certificate (default: the system's)")

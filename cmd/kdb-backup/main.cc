@@ -1,7 +1,5 @@
 // kdb-backup: backs a cluster up, restores it, and moves data in and out as RDB files.
 
-#include <sys/stat.h>
-
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <csignal>
@@ -15,10 +13,11 @@
 #include "cmd/kdb-backup/store_commands.h"
 #include "pkg/base/wrong_call.h"
 #include "pkg/config/command_line.h"
+#include "pkg/env/private_files.h"
 
 int main(int argc, char** argv) {
   std::signal(SIGPIPE, SIG_IGN);
-  ::umask(::umask(0) | S_IRWXO);  // backups and exports hold all data
+  kdb::KeepNewFilesPrivate();  // backups and exports hold all data
   CLI::App app("Backs up and restores an ERaftKDB cluster, and migrates data from and to Redis.",
                "kdb-backup");
   app.set_version_flag("--version", "kdb-backup " KDB_VERSION);

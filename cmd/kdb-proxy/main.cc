@@ -39,6 +39,9 @@ void AddAccessSettings(config::Settings& s, Flags* f) {
   s.Add("extra-password-file", &f->proxy.extra_password_file,
         "File with more passwords beside those of password-file; it may be missing or empty");
   s.AcceptVariable("extra-password-file");
+  s.Add("protected-mode", &f->proxy.protected_mode,
+        "While clients need no password and no certificate, serve only those on loopback");
+  s.AcceptVariable("protected-mode");
   s.AddPhrases(
       "disable-commands", &f->disabled_commands,
       "Commands that no user may run, even in transactions and scripts, comma-separated, as in "

@@ -3,8 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <utility>
 
+#include "pkg/base/host_port.h"
 #include "pkg/base/status.h"
 
 namespace kdb::process {
@@ -18,12 +20,23 @@ std::string ModeOf(const TlsSettings& settings, const char* strictest) {
   return settings.dir.empty() ? "off" : strictest;
 }
 
+// The operator of 0.10.0 passes `tls.cluster: false` by leaving the flags out, and newer operators
+// keep its pod templates until the spec changes.
+bool RunsInPodOfOperator() {
+  const auto has = [](const char* name) {
+    return std::getenv(name) != nullptr;  // NOLINT(concurrency-mt-unsafe)
+  };
+  return has("KUBERNETES_SERVICE_HOST") && has("KDB_ADMIN");
+}
+
 }  // namespace
 
 void AddTlsSettings(config::Settings& settings, TlsSettings* tls) {
   settings.AddChoice("tls", &tls->mode,
-                     "Mutual TLS between servers (by default require with tls-dir, otherwise off)",
+                     "Mutual TLS between servers (by default require with tls-dir; with neither, a "
+                     "kv or meta server admits only root and its own user, on loopback)",
                      {tls::kModeNames.begin(), tls::kModeNames.end()});
+  settings.AcceptVariable("tls");
   settings.Add("tls-dir", &tls->dir,
                "Directory with tls.crt, tls.key and ca.crt for TLS between servers, reloaded when "
                "they change");
@@ -43,9 +56,22 @@ void AddClientTlsSettings(config::Settings& settings, TlsSettings* tls) {
                "ca.crt there, clients need certificates");
 }
 
+absl::StatusOr<bool> AdmitsOnlyOwnUser(const TlsSettings& settings, const std::string& listen) {
+  if (!settings.mode.empty() || !settings.dir.empty()) return false;
+  if (IsLoopback(listen)) return true;
+  if (RunsInPodOfOperator()) return false;
+  return absl::InvalidArgumentError(
+      fmt::format("without TLS, anyone who reaches {} could read and change all data: set tls-dir, "
+                  "or add `tls: off` (--tls=off) if the network is trusted",
+                  listen));
+}
+
 absl::StatusOr<tls::Policy> TlsFiles::ForCluster(const TlsSettings& settings, tls::Role role) {
   const std::string name = ModeOf(settings, "require");
   tls::PublishMode(metrics_, tls::Use::kCluster, name);
+  if (name == "off" && !settings.dir.empty()) {
+    logger_->warn("tls-dir is not used, because tls (env KDB_TLS) is off");
+  }
   const auto mode =
       static_cast<tls::Mode>(std::ranges::find(tls::kModeNames, name) - tls::kModeNames.begin());
   return Watch(mode, "tls", settings.dir, {.role = role, .domain = settings.domain});

@@ -24,6 +24,10 @@ void AddTlsSettings(config::Settings& settings, TlsSettings* tls);
 // Adds client-tls and client-tls-dir.
 void AddClientTlsSettings(config::Settings& settings, TlsSettings* tls);
 
+// Returns rpc::ServerOptions::own_user_only for a kv or meta server: true unless TLS or `tls: off`
+// was chosen. INVALID_ARGUMENT: `listen` then invites other machines, which would all be refused.
+absl::StatusOr<bool> AdmitsOnlyOwnUser(const TlsSettings& settings, const std::string& listen);
+
 // Not thread-safe. The policies that it returns follow the files for as long as it lives.
 class TlsFiles {
  public:

@@ -35,6 +35,7 @@ class Pods(Deployment):
 
     def server(self, kind, name, disk_limit=100):
         server = super().server(kind, name, disk_limit)
+        server.flags += ["--tls", "off"]  # a server cannot find the user behind a translated address
         if kind == "kv":
             server.address = f"{name_of(server)}:{server.port}"
             self.give_new_ip(server)

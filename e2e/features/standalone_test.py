@@ -81,6 +81,9 @@ def passwords(test, port):
     with Standalone(test, "one", port) as node:
         expect("after the password was removed", node.run(["GET", "brief"], ["ACL", "SETUSER", "default", "-set"]), [b"v", OK])
         expect("health without the right to write", node.healthy(), True)
+    with Standalone(test, "one", port, env={"KDB_PASSWORD": SECRET}) as node:
+        anonymous, *known = node.run(["GET", "brief"], ["AUTH", SECRET], ["GET", "brief"], ["ACL", "SETUSER", "default", "nopass"])
+        expect("a password after ACL SETUSER", (anonymous[:7], known), (b"-NOAUTH", [OK, b"v", OK]))
     node = Standalone(test, "one", port, env={"KDB_PASSWORD": SECRET})
     expect("a password that would not count", (node.exit_code(), "user delete default" in node.output()), (1, True))
 

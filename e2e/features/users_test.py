@@ -1,4 +1,4 @@
-"""Users at two proxies over two groups: checks, changes that reach open connections, meta down, and a restart."""
+"""Users at two proxies over two groups: checks, changes that reach open connections, a stalled proxy, meta down, restarts, and a password file."""
 
 import concurrent.futures
 import hashlib
@@ -19,7 +19,7 @@ IN_SCRIPT = b"-ERR ACL failure in script"
 
 def log_in(cluster, proxy, user="app"):
     client = CheckingClient(cluster, proxy)
-    wait_for(f"user {user} at proxy {proxy}", lambda: client.run("AUTH", user, PASSWORD) == OK, 20)
+    client.check(f"AUTH {user} {PASSWORD}", OK)
     return client
 
 
@@ -101,10 +101,44 @@ def races(cluster, admin):
     expect("patterns after racing changes", len(admin.run("ACL", "GETUSER", "racer")[7].split()), 20)
 
 
+def holds_at_once(cluster, admin):
+    admin.check(f"ACL SETUSER quick on >{PASSWORD} ~* &* +@all", OK)
+    with log_in(cluster, 1, "quick") as client:
+        for _ in range(25):
+            admin.check("ACL SETUSER quick -echo", OK)
+            client.refused("ECHO a", b"-NOPERM")
+            admin.check("ACL SETUSER quick +echo", OK)
+            client.check("ECHO a", b"a")
+        cluster.ctl_until_done("user", "set", "quick", "on -echo")
+        client.refused("ECHO a", b"-NOPERM")
+        client.run("SUBSCRIBE", "payroll")
+        admin.check("ACL SETUSER quick resetchannels", OK)
+        admin.run("PUBLISH", "payroll", "figures")
+        expect_closed("a subscriber after the OK", client)
+
+
+def stalled_proxy(cluster, admin):
+    """It ends with a restart of the second proxy."""
+    late = cluster.names("proxy")[1]
+    cluster.signal([late], signal.SIGSTOP)
+    for _ in range(2):
+        reply = admin.run("ACL", "SETUSER", "quick", "-get")
+        expect(reply, (reply[:25], b":%d " % cluster.redis_ports()[1] in reply), (b"-ERR the change is stored", True))
+    admin.check("ACL SETUSER quick +get", OK)
+    deleted = cluster.ctl("user", "delete", "quick")
+    expect(deleted.stderr, (deleted.returncode != 0, "the change is stored" in deleted.stderr), (True, True))
+    with cluster.down(late):
+        wait_for("a stopped proxy gives no error", lambda: admin.run("ACL", "DELUSER", "quick") == b":0", 10)
+    cluster.wait_ready(names=[late])
+
+
 def tools(test, cluster):
     proxy = cluster.processes("proxy")[0]["argv"]
     as_app = ("--proxy", proxy[proxy.index("--kv-listen") + 1], "--user", "app", "--password", PASSWORD)
     expect("kdbctl get", cluster.ctl(*as_app, "get", "near").stdout.strip(), "3")
+    cluster.ctl_until_done("user", "set", "app", "on -scan")
+    expect("kdbctl scan without SCAN", "NOPERM" in cluster.ctl(*as_app, "scan", "--prefix", "near").stderr, True)
+    cluster.ctl_until_done("user", "set", "app", "+scan")
     expect("kdbctl scan", cluster.ctl(*as_app, "scan", "--prefix", "near").returncode, 0)
     for denied in (("put", "far", "1"), ("scan", "--start", "near")):
         expect(f"kdbctl {denied}", "NOPERM" in cluster.ctl(*as_app, *denied).stderr, True)
@@ -142,14 +176,30 @@ def outages(cluster):
     wait_for("default has all rights again", is_open, 20)
 
 
+def later_password_file(test, cluster):
+    with CheckingClient(cluster) as admin:
+        admin.check("ACL SETUSER default -flushall", OK)
+    cluster.stop()
+    file = test.work / "password"
+    file.write_text(PASSWORD + "\n")
+    cluster.proxy_flags.append(f"--password-file={file}")
+    cluster.start()
+    with Client(cluster.redis_ports()[1]) as client:
+        replies = client.pipeline([("GET", "far"), ("AUTH", "wrong"), ("AUTH", PASSWORD), ("FLUSHALL",), ("GET", "far")])
+        expect("with a password file", [reply.split()[0] for reply in replies], [b"-NOAUTH", b"-WRONGPASS", OK, b"-NOPERM", b"4"])
+
+
 def main(test):
     with two_groups(test) as cluster:
         with CheckingClient(cluster) as admin:
             checks(cluster, admin)
             changes(cluster, admin)
             races(cluster, admin)
+            holds_at_once(cluster, admin)
+            stalled_proxy(cluster, admin)
         tools(test, cluster)
         outages(cluster)
+        later_password_file(test, cluster)
         for process in cluster.processes():
             expect_no_secret(process["log"], pathlib.Path(process["log"]).read_bytes())
 

@@ -1,9 +1,11 @@
 """Relays on the loopback address that delay what they pass on, as a long way between two processes does."""
 
+import contextlib
 import queue
 import socket
 import threading
 import time
+import weakref
 
 
 class SlowLinks:
@@ -12,6 +14,7 @@ class SlowLinks:
     def __init__(self, delay):
         self.delay = delay
         self.listeners = []
+        self.connections = weakref.WeakSet()
 
     def __enter__(self):
         return self
@@ -20,6 +23,14 @@ class SlowLinks:
         for listener in self.listeners:
             listener.shutdown(socket.SHUT_RDWR)  # ends accept, too
             listener.close()
+        self.listeners.clear()
+
+    def cut(self):
+        """Ends all connections, and refuses new ones."""
+        self.__exit__()
+        for connection in list(self.connections):
+            with contextlib.suppress(OSError):  # it has ended already
+                connection.shutdown(socket.SHUT_RDWR)
 
     def to(self, address):
         """Where the server at `address` is far away."""
@@ -35,6 +46,7 @@ class SlowLinks:
                 near, _ = listener.accept()
             except OSError:
                 return
+            self.connections.add(near)
             start(self._relay, near, address)
 
     def _relay(self, near, address):

@@ -1,9 +1,6 @@
 package kube
 
-import (
-	"regexp"
-	"strconv"
-)
+import "regexp"
 
 // cloneInto creates copies of objects in another namespace, as a backup tool restores them. `edit` may change each copy.
 func (e *env) cloneInto(namespace, kinds string, edit func(name string, object spec)) {
@@ -35,14 +32,11 @@ func (e *env) copyVolume(claim string) (string, [][]string) {
 	return name, [][]string{{"kubectl", "delete", "pv", name}, {"docker", "exec", node, "rm", "-r", copied}}
 }
 
-// awaitSecondProcess waits until the status names a copy of a member of this group. The copies of a shard group start only after
-// those of meta answer.
-func (e *env) awaitSecondProcess(gid int) {
+// awaitSecondProcess waits until the status names a copy of a meta server. Those copies serve no catalog, so the copies of the shard
+// groups never start.
+func (e *env) awaitSecondProcess() {
 	e.Helper()
-	set := "my-meta"
-	if gid != 0 {
-		set = "my-shard-" + strconv.Itoa(gid)
-	}
+	const set = "my-meta"
 	line := regexp.MustCompile(" at " + set + `-\S+ a second process`)
 	e.until(recovery, "the status names a second process in "+set, func() string {
 		if status := e.kubectl("exec", "my-meta-0", "--", "kdbctl", "status"); !line.MatchString(status) {
@@ -80,7 +74,7 @@ func runCopiedVolumes(e *env) {
 
 	second.apply("my", open)
 	for _, gid := range []int{1, 0} {
-		e.awaitSecondProcess(gid)
+		e.awaitSecondProcess()
 		if err := e.cluster.Crash(e.ctx, e.leader(gid)); err != nil {
 			e.Fatal(err)
 		}

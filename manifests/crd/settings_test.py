@@ -12,7 +12,7 @@ CRD = pathlib.Path(__file__).parent / "kdbclusters.yaml"
 # The operator sets these, or they make no sense for all pods at once.
 NOT_FOR_USERS = {"accept-data-loss", "admin-listen", "cluster", "config", "data-dir", "help", "instance", "kv", "kv-listen", "listen",
                  "meta", "password-file", "proxy-admin", "version", "tls", "tls-dir", "tls-domain", "client-tls", "client-tls-dir",
-                 "extra-password-file"}
+                 "extra-password-file", "protected-mode"}
 
 
 def settings_of(program):

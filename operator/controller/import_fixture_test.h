@@ -59,7 +59,7 @@ class ImportTest : public BackupFixture {
     servers_.catalog.clear_users();
     catalog::User& user = *servers_.catalog.add_users();
     user.set_name("default");
-    user.set_rules(acl::User::Parse(rules).value().Text());
+    user.set_rules(acl::User::Parse(rules, acl::Source::kStored).value().Text());
     Rounds(3);
   }
   // Returns "SECRET/KEY" of the password for the proxies.

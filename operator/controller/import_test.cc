@@ -206,8 +206,12 @@ TEST_F(ImportTest, TheJobGetsThePasswordThatTheDefaultUserAccepts) {
   WriteSecret("old", {{"pw", "sesame"}});
   Start(R"({"import": {"from": "old", "passwordSecretName": "old", "passwordSecretKey": "pw"}})");
   EXPECT_EQ(Login(), "my-connection/password");
-  RedefineDefault("on nopass ~* +@all");
+  RedefineDefault("on nopass ~* +@all no-password-file");
   EXPECT_EQ(Login(), "");
+  for (const char* uses_file : {"on nopass ~* +@all", "on ~* +@all password-file"}) {
+    RedefineDefault(uses_file);
+    EXPECT_EQ(Login(), "my-connection/password");
+  }
   RedefineDefault("on >sesame ~* +@all");
   EXPECT_EQ(Login(), "old/pw");
   WriteSecret("own", {{"password", "another"}});

@@ -11,6 +11,7 @@
 #include "operator/resources/tls.h"
 #include "operator/tasks/defaults.h"
 #include "operator/tasks/pods.h"
+#include "operator/tasks/users/default_user.h"
 #include "pkg/acl/user.h"
 
 namespace kdb::controller {
@@ -56,6 +57,7 @@ void FindOpenUsers(const tasks::Scope& scope, const api::PodTls& wanted, Gaps* g
   bool open_default = !scope.cluster.auth;
   for (int i = 0; scope.catalog && i < scope.catalog->users_size(); ++i) {
     const catalog::User& stored = scope.catalog->users(i);
+    if (tasks::UsesClusterPassword(stored)) continue;
     if (stored.name() == acl::kDefaultUser) open_default = false;
     if (stored.rules().find("nopass") == std::string::npos) continue;
     const auto user = acl::User::Parse(stored.rules(), acl::Source::kStored);
@@ -86,9 +88,11 @@ Gaps FindGaps(const tasks::Scope& scope, const tasks::Pass& pass) {
 
 // ACL SETUSER, an ACL file or a restore may have done that.
 std::string NoteOnDefaultUser(const tasks::Scope& scope) {
-  const auto is_default = [](const auto& user) { return user.name() == acl::kDefaultUser; };
+  const auto has_own_login = [](const catalog::User& user) {
+    return user.name() == acl::kDefaultUser && !tasks::UsesClusterPassword(user);
+  };
   if (!scope.cluster.auth || !scope.catalog) return "";
-  if (std::ranges::none_of(scope.catalog->users(), is_default)) return "";
+  if (std::ranges::none_of(scope.catalog->users(), has_own_login)) return "";
   return fmt::format("the user default is redefined, so the password in {}-connection may not work",
                      scope.cluster.name);
 }

@@ -276,6 +276,40 @@ TEST_F(UsersTest, AClusterThatAlreadyRunsWithTheOpenDefaultKeepsIt) {
   EXPECT_THAT(Message("Secure"), Not(HasSubstr("is ignored")));
 }
 
+TEST_F(UsersTest, ADefaultThatUsesThePasswordFileIsAsSecureAsTheBuiltInOne) {
+  catalog::User& user = *servers_.catalog.add_users();
+  user.set_name("default");
+  for (const char* rules : {"on nopass ~* +@all", "on ~* +@all password-file"}) {
+    user.set_rules(rules);
+    Poll();
+    EXPECT_THAT(Message("Secure"), Not(HasSubstr("the user default"))) << rules;
+  }
+  PatchSpec(R"({"auth": {"disabled": true}})");
+  Poll();
+  EXPECT_THAT(Message("Secure"), HasSubstr("clients need no password"));
+}
+
+TEST_F(UsersTest, ACommentInTheSecretIsNoPassword) {
+  WriteSecret("app", {{"password", "# note\nword"}});
+  Declare("app");
+  Pass();
+  EXPECT_THAT(acl::User::Parse(RulesOf("app"))->hashes(), ElementsAre(acl::HashPassword("word")));
+  EXPECT_THAT(StateOf("app"), HasSubstr("comments are ignored (line 1)"));
+}
+
+TEST_F(UsersTest, AUserIsNotAppliedWhileAProxyLacksItsRevocation) {
+  servers_.unconfirmed.add_unconfirmed("app");
+  servers_.unconfirmed.add_late_proxies("my-proxy-1:6379");
+  Declare("app");
+  Declare("other");
+  Pass();
+  EXPECT_THAT(StateOf("app"), ::testing::ContainsRegex("ProxyBehind: .*stored.*my-proxy-1"));
+  EXPECT_THAT(StateOf("other"), HasSubstr("Applied"));
+  servers_.unconfirmed.Clear();
+  Poll();
+  EXPECT_THAT(StateOf("app"), HasSubstr("Applied"));
+}
+
 TEST_F(UsersTest, AKdbUserOpensTheClusterOnlyWhileItExists) {
   UseFile(kOpenDefault);
   Declare("default", R"({"rules": "nopass +get", "passwordSecretName": null})");

@@ -98,6 +98,23 @@ TEST(ObjectsTest, AllOfThemBelongToTheCluster) {
       Identity(Clusters().at("defaults"), "x", {})["metadata"].contains("ownerReferences"));
 }
 
+TEST(ObjectsTest, PodsAreOpenOnlyWhereTheSpecSaysSo) {
+  const auto variables = [](const Json& pod) { return pod["spec"]["containers"][0]["env"]; };
+  const Json plain{{"name", "KDB_TLS"}, {"value", "off"}};
+  const Json unprotected{{"name", "KDB_PROTECTED_MODE"}, {"value", "false"}};
+  Cluster cluster = Parse(R"({"image": "i", "auth": {"disabled": true}})");
+  for (const bool open : {true, false}) {
+    cluster.auth = !open;
+    cluster.pod_tls.step = open ? api::TlsStep::kOff : api::TlsStep::kAccept;
+    for (const uint64_t gid : {0, 1}) {
+      const Json all = variables(ServerPods(cluster, gid));
+      EXPECT_EQ(std::count(all.begin(), all.end(), plain), open ? 1 : 0);
+    }
+    const Json all = variables(ProxyPods(cluster));
+    EXPECT_EQ(std::count(all.begin(), all.end(), unprotected), open ? 1 : 0);
+  }
+}
+
 TEST(ObjectsTest, NoTwoServicesHaveOneSelector) {
   std::set<std::string> selectors;
   for (const Desired& desired : Objects(Clusters().at("defaults"))) {
@@ -231,8 +248,9 @@ TEST(PodsTest, TheChecksumIgnoresDefaultsAndOtherComponents) {
 }
 
 TEST(PodsTest, NewerSettingsGoByEnvironment) {
-  const Cluster cluster = Parse(R"({"image": "i", "config": {
+  Cluster cluster = Parse(R"({"image": "i", "config": {
       "meta": {"finalize-after": 0, "tick": "1s"}, "proxy": {"disable-commands": "KEYS,SORT"}}})");
+  cluster.pod_tls.step = api::TlsStep::kAccept;  // the only step that adds no variable
   const Json meta = ServerPods(cluster, 0), proxy = ProxyPods(cluster);
   EXPECT_EQ(kube::AnnotationOf(meta, "kdb.eraft.io/settings"), "tick: \"1s\"\n");
   EXPECT_EQ(kube::PartAt(meta, "/spec/containers/0/env").back(),
@@ -253,9 +271,9 @@ TEST(PodsTest, OrderedDeletesGoByEnvironment) {
 TEST(PodsTest, OnlyAdaptedSettingsChangeTheStyle) {
   const Cluster cluster = Parse(R"({"image": "i", "config": {"meta": {"finalize-after": "never"},
       "kv": {"memtable": "8MB"}, "proxy": {"max-bulk": "8MiB"}}})");
-  EXPECT_EQ(TemplateStamp(cluster, "meta"), "3b-" + PodChecksum(cluster, "meta"));
-  EXPECT_EQ(TemplateStamp(cluster, "shard"), "3-" + PodChecksum(cluster, "shard"));
-  EXPECT_EQ(TemplateStamp(cluster, "proxy"), "3-" + PodChecksum(cluster, "proxy"));
+  EXPECT_EQ(TemplateStamp(cluster, "meta"), "4b-" + PodChecksum(cluster, "meta"));
+  EXPECT_EQ(TemplateStamp(cluster, "shard"), "4-" + PodChecksum(cluster, "shard"));
+  EXPECT_EQ(TemplateStamp(cluster, "proxy"), "4-" + PodChecksum(cluster, "proxy"));
 }
 
 TEST(NamesTest, ReadsTheOrdinalOfItsOwnPodsOnly) {

@@ -18,7 +18,7 @@ using kube::Json;
 
 // Raise it with every change of the templates that an existing spec gets, here or in tls.cc.
 // Otherwise the new operator restarts all pods.
-constexpr int kStyle = 3;
+constexpr int kStyle = 4;
 // Marks a template whose settings SettingsForPod has changed. An operator with another style keeps
 // such a template, also after a rollback of the operator. Take the next letter with every change
 // of SettingsForPod that affects an existing spec.
@@ -246,6 +246,8 @@ Json ProxyPods(const api::Cluster& cluster) {
         {{"name", "password"}, {"mountPath", kPasswordDir}, {"readOnly", true}});
     volumes.push_back(PasswordVolume(cluster));
     AddPublishedPassword(cluster, &container, &volumes);
+  } else {
+    container["env"].push_back({{"name", "KDB_PROTECTED_MODE"}, {"value", "false"}});
   }
   Json spec{{"containers", {std::move(container)}},
             {"terminationGracePeriodSeconds", 30},

@@ -75,6 +75,8 @@ void AddTls(const api::Cluster& cluster, const std::string& component, Json* spe
     container["args"].push_back(fmt::format("--tls={}", StepName(tls.step)));
     container["args"].push_back(fmt::format("--tls-dir={}", kTlsDir));
     MountCertificate(cluster, RoleOf(component), kTrustFile, kTlsDir, spec);
+  } else if (component != "proxy") {
+    container["env"].push_back({{"name", "KDB_TLS"}, {"value", StepName(tls.step)}});
   }
   // kdbctl dials as the pod's server does.
   if (tls.Dials()) container["env"].push_back({{"name", "KDB_TLS_DIR"}, {"value", kTlsDir}});

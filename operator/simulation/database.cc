@@ -46,6 +46,7 @@ class SimulatedDatabase final : public tasks::Database {
   }
   absl::StatusOr<catalog::Catalog> Catalog() override {
     if (!servers_.MetaAnswers()) return absl::UnavailableError("no meta server answers");
+    if (!servers_.unproven_meta_address.empty()) return absl::UnavailableError("a copy of a disk");
     return servers_.catalog;
   }
 

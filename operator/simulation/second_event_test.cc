@@ -337,6 +337,19 @@ TEST_F(SecondEventTest, VolumesFromAnotherNamespaceAreNamed) {
               HasSubstr("another namespace"));
 }
 
+TEST_F(SecondEventTest, VolumesFromAnotherNamespaceAreNamedWithoutACatalog) {
+  Install(kStore);
+  std::string& address = world_.servers.unproven_meta_address;
+  address = world_.servers.catalog.meta().members(0).address();
+  address.replace(address.find(kNamespace), 4, "old");
+  EXPECT_EQ(Settle(), "NamespaceChanged");
+  EXPECT_THAT(message_, HasSubstr("from the namespace old"));
+  EXPECT_EQ(world_.Find(kube::kDeployment, "my-proxy"), nullptr);
+  EXPECT_TRUE(world_.api.NamesOf(kube::kCronJob).empty());
+  address.clear();
+  EXPECT_EQ(Settle(), "Healthy");
+}
+
 TEST_F(SecondEventTest, ARescueWhosePodHangsStallsWithinTwoMinutes) {
   Install(MissingMount("backup"));
   LoseTwoMembers();

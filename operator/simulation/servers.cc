@@ -87,6 +87,7 @@ absl::StatusOr<shardpb::StatusReply> Servers::Status(const std::string& address)
   reply.set_cluster_id(kClusterId);
   reply.set_gid(volume->gid);
   reply.set_member_id(volume->member);
+  if (volume->gid == 0) reply.set_unproven_address(unproven_meta_address);
   reply.set_known_apply_level(shard::kFinalized.OfGroup(volume->gid));
   if (volume->gid != 0) reply.set_apply_level(shard::kFinalized.groups);
   reply.set_term(volume->term);

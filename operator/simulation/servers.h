@@ -66,6 +66,7 @@ class Servers {
   std::map<std::string, std::string> running;  // the volume of the server at each address
   std::map<std::string, uint64_t> disk_bytes;  // of the server at each address
   catalog::Catalog catalog;
+  std::string unproven_meta_address;  // if set, the meta servers run on copies and serve no catalog
   tasks::FakeMoves moves{catalog};
   tasks::FakeSharing sharing;
   std::map<uint64_t, Leadership> groups;

@@ -30,6 +30,7 @@ struct FakeServers {
   absl::Status founding = absl::OkStatus();
   absl::Status set_groups = absl::OkStatus();
   absl::Status user_calls = absl::OkStatus();
+  metapb::UsersReply unconfirmed = {};  // is added to each list of users
   absl::Status limit_calls = absl::OkStatus();
   absl::Status role_calls = absl::OkStatus();
   std::optional<metapb::StandbyProgress> replayer;  // its last report
@@ -296,6 +297,7 @@ class FakeDatabase final : public Database {
     KDB_RETURN_IF_ERROR(servers_.user_calls);
     metapb::UsersReply reply;
     *reply.mutable_users() = servers_.catalog.users();
+    reply.MergeFrom(servers_.unconfirmed);
     return reply;
   }
   absl::Status ChangeUsers(const std::vector<catalog::UserChange>& changes) override {

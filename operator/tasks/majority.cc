@@ -260,6 +260,8 @@ bool HasEmptyVolume(const Scope& scope, const catalog::Group& group,
 
 Outcome FindOutage(Scope& scope) {
   if (scope.cluster_id.empty() || scope.cluster.hibernate) return Done();
+  // The members are another cluster's, so no recovery may be advised or run here.
+  if (scope.memory.foreign_namespace) return Done();
   const std::optional<catalog::Catalog> cached =
       scope.catalog ? std::nullopt : NewestCachedCatalog(scope);
   const std::optional<catalog::Catalog>& catalog = scope.catalog ? scope.catalog : cached;

@@ -160,11 +160,20 @@ absl::Status DecideRoster(Scope& scope) {
   return absl::OkStatus();
 }
 
-// Members know each other by names that have their namespace.
+// Members know each other by names that have their namespace. In another namespace, meta serves no
+// catalog, and its servers name the address that does not lead to them.
 std::optional<std::string> ForeignNamespace(const Scope& scope) {
+  std::vector<std::string> addresses;
+  if (scope.catalog) {
+    for (const auto& member : scope.catalog->meta().members()) {
+      addresses.push_back(member.address());
+    }
+  }
+  for (const Server* server : scope.Group(0)) {
+    if (server->status) addresses.push_back(server->status->unproven_address());
+  }
   const std::string service = "." + resources::ServersName(scope.cluster, 0) + ".";
-  for (const catalog::Member& member : scope.catalog->meta().members()) {
-    const std::string& address = member.address();
+  for (const std::string& address : addresses) {
     const size_t at = address.find(service), end = address.find(".svc:");
     if (at == address.npos || end == address.npos || end < at + service.size()) continue;
     const std::string ns = address.substr(at + service.size(), end - at - service.size());
@@ -182,7 +191,9 @@ Outcome AskServers(Scope& scope) {
   AskGroups(scope, {0});
   AskMeta(scope);
   FindRole(scope);
-  if (scope.catalog) scope.memory.foreign_namespace = ForeignNamespace(scope);
+  if (auto ns = ForeignNamespace(scope); ns || scope.catalog) {
+    scope.memory.foreign_namespace = std::move(ns);
+  }
   const absl::Status decided = DecideRoster(scope);
   Gids gids = scope.roster.core;
   gids.insert(scope.roster.waiting.begin(), scope.roster.waiting.end());
@@ -194,7 +205,7 @@ Outcome AskServers(Scope& scope) {
 }
 
 Outcome RequireCatalog(Scope& scope) {
-  if (const auto& ns = scope.memory.foreign_namespace; ns && scope.catalog) {
+  if (const auto ns = ForeignNamespace(scope)) {
     return Fail("NamespaceChanged",
                 fmt::format("these volumes are from the namespace {0}, and their members look for "
                             "each other there. Keep the volumes, and create their PVCs, the "

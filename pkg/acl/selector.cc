@@ -10,6 +10,7 @@
 #include "pkg/base/status.h"
 #include "pkg/redis/ascii.h"
 #include "pkg/redis/command_info.h"
+#include "pkg/redis/databases.h"
 #include "pkg/redis/exec_conditions.h"
 #include "pkg/redis/glob.h"
 #include "pkg/redis/stream_read.h"
@@ -259,6 +260,43 @@ Denial Selector::Check(const redis::Command& command, Args args, uint8_t databas
 bool Selector::unrestricted() const {
   return all_keys_ && all_channels_ && all_commands_ && databases_.allows_all() &&
          std::ranges::all_of(commands_, &CommandRule::allows);
+}
+
+bool Selector::IncludesCommands(const Selector& other) const {
+  auto keeps = [&](const redis::Command& command, Args args = {}) {
+    return !other.AllowsCommand(command, args) || AllowsCommand(command, args);
+  };
+  for (const redis::Command* command : redis::AllCommands()) {
+    if (!keeps(*command) || !std::ranges::all_of(command->subcommands, keeps)) return false;
+  }
+  return std::ranges::all_of(other.commands_, [&keeps](const CommandRule& rule) {
+    const std::string_view args[] = {rule.name, rule.first_argument};
+    return rule.first_argument.empty() || keeps(*rule.command, args);
+  });
+}
+
+bool Selector::IncludesKeys(const KeyPattern& other) const {
+  return std::ranges::any_of(keys_, [&other](const KeyPattern& own) {
+    const std::string_view prefix = std::string_view(own.glob).substr(0, own.glob.size() - 1);
+    return (own.access & other.access) == other.access &&
+           (own.glob == other.glob || (own.is_prefix && other.glob.starts_with(prefix)));
+  });
+}
+
+bool Selector::Includes(const Selector& other) const {
+  auto has_keys = [this](const KeyPattern& pattern) { return IncludesKeys(pattern); };
+  auto has_channel = [this](const std::string& glob) {
+    return std::ranges::find(channels_, glob) != channels_.end();
+  };
+  if (!all_keys_ && (other.all_keys_ || !std::ranges::all_of(other.keys_, has_keys))) return false;
+  if (!all_channels_ &&
+      (other.all_channels_ || !std::ranges::all_of(other.channels_, has_channel))) {
+    return false;
+  }
+  for (uint8_t database = 0; database < redis::kDatabases; ++database) {
+    if (other.databases_.Allows(database) && !databases_.Allows(database)) return false;
+  }
+  return IncludesCommands(other);
 }
 
 bool Selector::Names(const redis::Command& command) const {

@@ -65,6 +65,9 @@ class Selector {
   // Whether one pattern lets it read all keys that begin with `prefix`.
   bool ReadsAllWith(std::string_view prefix) const;
   bool unrestricted() const;
+  // True only if it allows all that `other` allows. It compares patterns by their texts and
+  // prefixes, so it is false for some pairs where that holds.
+  bool Includes(const Selector& other) const;
   const DatabaseRule& databases() const { return databases_; }
   // Whether a rule covers the command by its name or its container's.
   bool Names(const redis::Command& command) const;
@@ -104,6 +107,8 @@ class Selector {
   absl::Status AddChannels(std::string_view glob, Source source);
   absl::Status AddCommands(std::string_view rule, Source source);
   static absl::Status Resolve(CommandRule& rule);
+  bool IncludesCommands(const Selector& other) const;
+  bool IncludesKeys(const KeyPattern& other) const;
   bool AllowsKey(std::string_view key, uint16_t key_flags, CheckBudget& budget) const;
   Denial CheckKeys(const redis::Command& command, Args args, CheckBudget& budget,
                    uint32_t level) const;

@@ -87,6 +87,11 @@ std::string RandomPassword(size_t digits) {
   return password;
 }
 
+std::string_view WordOf(FileMark mark) {
+  if (mark == FileMark::kNone) return {};
+  return mark == FileMark::kUsesFile ? "password-file" : "no-password-file";
+}
+
 absl::StatusOr<User> User::Parse(std::string_view rules, Source source) {
   User user;
   const std::vector<std::string_view> words = SplitRules(rules);
@@ -141,6 +146,11 @@ absl::Status User::ApplyOne(std::string_view rule, Source source) {
   } else if (is("nopass") || is("resetpass")) {
     nopass_ = is("nopass");
     hashes_.clear();
+    mark_ = FileMark::kNone;
+  } else if (source == Source::kStored && rule == WordOf(FileMark::kUsesFile)) {
+    Mark(FileMark::kUsesFile);
+  } else if (source == Source::kStored && rule == WordOf(FileMark::kIgnoresFile)) {
+    Mark(FileMark::kIgnoresFile);
   } else if (is("sanitize-payload") || is("skip-sanitize-payload")) {
     sanitizes_ = is("sanitize-payload");
   } else if (is("clearselectors")) {
@@ -153,7 +163,15 @@ absl::Status User::ApplyOne(std::string_view rule, Source source) {
   return absl::OkStatus();
 }
 
+void User::Mark(FileMark mark) {
+  mark_ = mark;
+  if (mark == FileMark::kNone) return;
+  nopass_ = mark == FileMark::kIgnoresFile;
+  hashes_.clear();
+}
+
 absl::Status User::ChangePassword(std::string_view rule) {
+  mark_ = FileMark::kNone;
   const std::string_view operand = rule.substr(1);
   const bool hashed = rule[0] == '#' || rule[0] == '!';
   if (hashed &&
@@ -194,7 +212,12 @@ std::vector<std::string_view> User::Flags() const {
   return flags;
 }
 
-std::string User::Text() const { return Describe(/*with_hashes=*/true); }
+std::string User::Text() const {
+  std::string text = Describe(/*with_hashes=*/true);
+  if (mark_ != FileMark::kNone) text.append(" ").append(WordOf(mark_));
+  return text;
+}
+
 std::string User::PublicText() const { return Describe(/*with_hashes=*/false); }
 
 std::string User::Describe(bool with_hashes) const {
@@ -263,13 +286,6 @@ std::string_view User::CheckSortPatterns(const redis::Command& command, Args arg
     rest.Option("STORE", 1);  // its key may look like an option
   }
   return {};
-}
-
-bool User::AllowsChannel(std::string_view name, bool is_pattern) const {
-  CheckBudget budget;
-  return std::ranges::any_of(selectors_, [&](const Selector& selector) {
-    return selector.AllowsChannel(name, is_pattern, budget);
-  });
 }
 
 bool User::AllowsDatabase(uint8_t database) const {

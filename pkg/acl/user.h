@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -24,6 +25,13 @@ std::string HashPassword(std::string_view password);
 // Returns random hex digits, for ACL GENPASS.
 std::string RandomPassword(size_t digits);
 
+// What the stored rules of the user "default" say about the proxies' password files. Any rule about
+// passwords removes the mark. default_user.h has its meaning.
+enum class FileMark : uint8_t { kNone, kUsesFile, kIgnoresFile };
+
+// The word of a mark, which ends the canonical text. No person's rules may have it.
+std::string_view WordOf(FileMark mark);
+
 // A value. A new user is off, and has no password and no permission.
 class User {
  public:
@@ -35,15 +43,19 @@ class User {
   // `*redis_error` then gets Redis's text instead, which quotes the rule.
   absl::Status Apply(Args rules, std::string* redis_error = nullptr);
 
-  // The canonical text, as ACL LIST shows it after the name. It has the hashes of the passwords.
+  // The canonical text: what ACL LIST shows after the name, and then the mark. It has the hashes of
+  // the passwords.
   std::string Text() const;
-  // The same with "#<hidden>" for each hash.
+  // The same with "#<hidden>" for each hash, and without the mark.
   std::string PublicText() const;
   // Only the rules about commands, keys, channels and databases.
   std::string PermissionsText() const;
 
   bool enabled() const { return enabled_; }
   bool nopass() const { return nopass_; }
+  FileMark mark() const { return mark_; }
+  // kUsesFile removes its passwords, and kIgnoresFile replaces them with nopass.
+  void Mark(FileMark mark);
   std::vector<std::string_view> Flags() const;
   const std::vector<std::string>& hashes() const { return hashes_; }
   // The first one has the rules outside parentheses.
@@ -63,7 +75,6 @@ class User {
                                      uint8_t database = 0) const;
   std::string_view CheckSortPatterns(const redis::Command& command, Args args, uint8_t database,
                                      CheckBudget& budget) const;
-  bool AllowsChannel(std::string_view name, bool is_pattern) const;
   bool AllowsDatabase(uint8_t database) const;
   // Whether it may GET all keys of database 0 that begin with `prefix`.
   bool MayGetAllWith(std::string_view prefix) const;
@@ -78,6 +89,7 @@ class User {
   bool enabled_ = false;
   bool nopass_ = false;
   bool sanitizes_ = true;  // only shown: RESTORE always checks its payload
+  FileMark mark_ = FileMark::kNone;
   std::vector<std::string> hashes_;
   std::vector<Selector> selectors_{1};
 };

@@ -18,6 +18,7 @@ namespace {
 
 constexpr std::chrono::milliseconds kLookEvery{200};
 constexpr std::chrono::milliseconds kServerTimeout{3000};
+constexpr std::chrono::milliseconds kProbeTimeout{1500};  // of a server that may be gone
 
 std::string RoleOf(const catalog::Member& member) {
   if (member.role() == catalog::Member::VOTER) return "voter";
@@ -230,7 +231,38 @@ absl::Status MemberCommands::Remove(uint64_t gid, uint64_t id) {
               id, shard::GroupName(gid)));
 }
 
+std::string MemberCommands::MovedMetaServer(uint64_t id) {
+  const auto replies = admin_.Status(options_.meta, kProbeTimeout);
+  std::string moved;
+  for (size_t i = 0; i < replies.size(); ++i) {
+    if (!replies[i].ok()) continue;
+    if (replies[i]->unproven_address().empty() || replies[i]->member_id() != id) return "";
+    moved = options_.meta[i];
+  }
+  return moved;
+}
+
+absl::Status MemberCommands::CheckIsNoCopy(uint64_t gid, uint64_t id, const std::string& address) {
+  KDB_ASSIGN_OR_RETURN(const memberpb::ListMembersReply group, Ask(gid, Left()));
+  const memberpb::MemberView* view = Find(group, id);
+  if (view == nullptr || view->member().address() == address) return absl::OkStatus();
+  const catalog::Member& member = view->member();
+  const auto found = admin_.Identify({member.address(), address}, kProbeTimeout);
+  const auto is_member = [&](const auto& one) { return one.ok() && one->uuid() == member.uuid(); };
+  if (!std::ranges::all_of(found, is_member) || found[0]->run() == found[1]->run()) {
+    return absl::OkStatus();
+  }
+  return absl::FailedPreconditionError(fmt::format(
+      "member {} of {} still runs at {}, so the server at {} runs on a copy of its disk; nothing "
+      "was changed. To move the member, use kdbctl member replace with an empty directory. To make "
+      "a test cluster, restore a backup (kdb-backup restore)",
+      id, shard::GroupName(gid), member.address(), address));
+}
+
 absl::Status MemberCommands::Update(uint64_t gid, uint64_t id, const std::string& address) {
+  // A meta server that has moved takes only the calls about its own group.
+  if (gid == 0 && args_.server.empty()) args_.server = MovedMetaServer(id);
+  KDB_RETURN_IF_ERROR(CheckIsNoCopy(gid, id, address));
   memberpb::ChangeMembersRequest request = Request(gid);
   request.mutable_update()->set_id(id);
   request.mutable_update()->set_address(address);

@@ -48,6 +48,11 @@ class MemberCommands {
   // Asks the server, then whom it names, as often as it says that a repeat makes sense.
   absl::Status AskServer(
       absl::FunctionRef<absl::Status(const std::string& address, std::string* hint)> ask);
+  // Returns the seed that is meta's member `id`, if it has moved and no other seed can be asked.
+  std::string MovedMetaServer(uint64_t id);
+  // FAILED_PRECONDITION: one process answers as the member at its address, and another at
+  // `address`.
+  absl::Status CheckIsNoCopy(uint64_t gid, uint64_t id, const std::string& address);
   // Says that the member comes, or that it has come.
   absl::Status Come(const memberpb::ChangeMembersRequest& request);
   absl::Status WaitFor(uint64_t gid, uint64_t id, uint64_t replaced);
@@ -55,7 +60,7 @@ class MemberCommands {
   Clock::duration Left() const;
 
   const ClusterOptions options_;
-  const MemberArgs args_;
+  MemberArgs args_;
   const Clock::time_point deadline_;
   rpc::MetaClient meta_;
   rpc::AdminClient admin_{options_.tls};

@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "pkg/acl/acl_file.h"
+#include "pkg/acl/default_user.h"
 #include "pkg/acl/differences.h"
 #include "pkg/acl/user.h"
 #include "pkg/acl/user_totals.h"
@@ -15,11 +16,10 @@
 #include "pkg/base/text.h"
 #include "pkg/ctl/kv_commands.h"
 #include "pkg/ctl/printable.h"
+#include "pkg/shard/feature_versions.h"
 
 namespace kdb::ctl {
 namespace {
-
-constexpr char kRightsOfDefault[] = "on ~* &* +@all";
 
 std::string RulesToShow(const catalog::User& stored) {
   const absl::StatusOr<acl::User> user = acl::User::Parse(stored.rules(), acl::Source::kStored);
@@ -57,10 +57,14 @@ std::string FormatUsers(const metapb::UsersReply& users, Output output) {
     const std::string rules = RulesToShow(user);
     text += Printable(fmt::format("user {} {}", user.name(), rules));
     if (!user.declared_by().empty()) text += Printable("  # declared by " + user.declared_by());
+    const bool uses_file =
+        acl::UsesPasswordFile(user.name(), user.rules(), !user.declared_by().empty());
+    if (uses_file) text += "  # the proxies' password-file applies";
     const std::vector<std::string> idle = IdleRulesOf(user);
     if (!idle.empty()) text += Printable(fmt::format("  # no effect: {}", fmt::join(idle, " ")));
     text += "\n";
     nlohmann::json json{{"declared_by", user.declared_by()}};
+    if (uses_file) json["password_file"] = true;
     AddBytes(json, "name", user.name());
     AddBytes(json, "rules", rules);
     list.push_back(json);
@@ -73,16 +77,11 @@ absl::StatusOr<rpc::UserChanges> PlanSetUser(const metapb::UsersReply& now, cons
   KDB_RETURN_IF_ERROR(acl::CheckUserName(name));
   KDB_ASSIGN_OR_RETURN(const std::string_view text, TextOf(rules));
   const catalog::User* stored = rpc::FindUser(now, name);
-  const bool built_in = stored == nullptr && name == acl::kDefaultUser;
-  std::string_view before = built_in ? kRightsOfDefault : "";
-  if (stored != nullptr) before = stored->rules();
-  KDB_ASSIGN_OR_RETURN(acl::User user, acl::User::Parse(before, acl::Source::kStored));
-  KDB_RETURN_IF_ERROR(NameInvisible(user.Apply(acl::SplitRules(text)), text));
-  if (built_in && user.enabled() && !user.nopass() && user.hashes().empty()) {
-    return absl::InvalidArgumentError(
-        "once default is redefined, password-file no longer applies: add >PASSWORD, nopass or off");
-  }
-  return rpc::UserChanges{rpc::Replacement(now, name, user.Text())};
+  const absl::StatusOr<acl::User> user =
+      acl::EditUser(name, stored == nullptr ? nullptr : &stored->rules(), acl::SplitRules(text),
+                    {.finalized = shard::IsFinalized(now.apply_level())});
+  KDB_RETURN_IF_ERROR(NameInvisible(user.status(), text));
+  return rpc::UserChanges{rpc::Replacement(now, name, user->Text())};
 }
 
 // Every Redis without a password lists an open `default`. Taking it would open this cluster too.
@@ -99,7 +98,9 @@ absl::StatusOr<UsersImport> PlanImport(const metapb::UsersReply& now, std::strin
           "kdbctl user set default 'reset on nopass RULES'"};
     } else {
       import.changes.push_back(rpc::Replacement(now, name, user.Text()));
-      if (is_default) notes.emplace_back("the proxies' password-file no longer applies");
+      if (is_default && !user.nopass()) {
+        notes.emplace_back("the proxies' password-file no longer applies");
+      }
     }
     for (const std::string& note : notes) import.notes.push_back(fmt::format("{}: {}", name, note));
   }
@@ -145,8 +146,15 @@ absl::Status UserCommands::Set(const std::string& name, std::string_view rules) 
     if (changes.ok()) stored = changes->front().rules();
     return changes;
   }));
+  PrintOk();
   KDB_ASSIGN_OR_RETURN(const acl::User user, acl::User::Parse(stored, acl::Source::kStored));
-  for (const std::string& note : acl::Differences(user)) {
+  std::vector<std::string> notes = acl::Differences(user);
+  if (user.nopass() && acl::UsesPasswordFile(name, user, /*declared=*/false)) {
+    notes.emplace_back(
+        "proxies with a password-file still need its password; to override the file, set nopass "
+        "again after the upgrade is finalized");
+  }
+  for (const std::string& note : notes) {
     fmt::print(stderr, "{}\n", Printable(fmt::format("{}: {}", name, note)));
   }
   return absl::OkStatus();
@@ -160,23 +168,37 @@ absl::Status UserCommands::Import(const std::string& path, bool dry_run) {
     KDB_ASSIGN_OR_RETURN(UsersImport import, PlanImport(now, file));
     return std::move(import.changes);
   };
-  if (!dry_run) KDB_RETURN_IF_ERROR(rpc::EditUsers(meta_, edit, options_.timeout).status());
+  if (!dry_run) KDB_RETURN_IF_ERROR(Edit(edit));
   fmt::print("{}", FormatImport(planned, dry_run, options_.output));
   return absl::OkStatus();
 }
 
 absl::Status UserCommands::Delete(const std::string& name) {
-  return Edit([&name](const metapb::UsersReply& now) -> absl::StatusOr<rpc::UserChanges> {
+  auto edit = [&name](const metapb::UsersReply& now) -> absl::StatusOr<rpc::UserChanges> {
     const catalog::User* user = rpc::FindUser(now, name);
     if (user != nullptr) return rpc::UserChanges{rpc::Removal(*user)};
+    KDB_RETURN_IF_ERROR(rpc::CheckConfirmed(now, {name}));
     return absl::NotFoundError(fmt::format("the catalog has no user {}", Printable(name)));
-  });
+  };
+  KDB_RETURN_IF_ERROR(Edit(edit));
+  PrintOk();
+  return absl::OkStatus();
 }
 
 absl::Status UserCommands::Edit(const rpc::UsersEdit& edit) {
-  KDB_RETURN_IF_ERROR(rpc::EditUsers(meta_, edit, options_.timeout).status());
+  std::vector<std::string> names;
+  auto noting_names = [&](const metapb::UsersReply& now) -> absl::StatusOr<rpc::UserChanges> {
+    KDB_ASSIGN_OR_RETURN(rpc::UserChanges changes, edit(now));
+    for (const catalog::UserChange& change : changes) names.push_back(change.name());
+    return changes;
+  };
+  KDB_ASSIGN_OR_RETURN(const metapb::UsersReply users,
+                       rpc::EditUsers(meta_, noting_names, options_.timeout));
+  return rpc::CheckConfirmed(users, names);
+}
+
+void UserCommands::PrintOk() const {
   fmt::print("{}\n", options_.output == Output::kJson ? R"({"ok": true})" : "OK");
-  return absl::OkStatus();
 }
 
 }  // namespace kdb::ctl

@@ -27,7 +27,7 @@ absl::StatusOr<UsersImport> PlanImport(const metapb::UsersReply& now, std::strin
 // As `user import` prints it. It never shows a hash.
 std::string FormatImport(const UsersImport& import, bool dry_run, Output output);
 
-// Each prints to stdout on OK. Errors are those of rpc::EditUsers.
+// Each prints to stdout on OK. Errors are those of rpc::EditUsers and rpc::CheckConfirmed.
 class UserCommands {
  public:
   explicit UserCommands(const ClusterOptions& options);
@@ -40,7 +40,9 @@ class UserCommands {
   absl::Status Delete(const std::string& name);
 
  private:
+  // Changes the users, and checks that the proxies have confirmed the revocations.
   absl::Status Edit(const rpc::UsersEdit& edit);
+  void PrintOk() const;
 
   const ClusterOptions options_;
   rpc::MetaClient meta_;

@@ -5,6 +5,7 @@
 
 #include "pkg/acl/user.h"
 #include "pkg/acl/user_totals.h"
+#include "pkg/shard/feature_versions.h"
 
 namespace kdb::ctl {
 namespace {
@@ -73,8 +74,20 @@ TEST(UserCommandsTest, ThePlanOfAnImportRefusesWhatNoClusterCanTake) {
   EXPECT_THAT(plan(32, acl::kMaxUsersBytes / 32), ::testing::HasSubstr("512 KiB of rules"));
 }
 
-TEST(UserCommandsTest, RedefiningDefaultMustSayHowToLogIn) {
-  EXPECT_TRUE(absl::IsInvalidArgument(PlanSetUser({}, "default", "-flushall").status()));
+TEST(UserCommandsTest, ARedefinedDefaultKeepsThePasswordFile) {
+  metapb::UsersReply users;
+  users.set_apply_level(shard::kFinalized.meta);
+  const std::string rules = PlanSetUser(users, "default", "-flushall").value().at(0).rules();
+  catalog::User& user = *users.add_users();
+  user.set_name("default");
+  user.set_rules(rules);
+  EXPECT_EQ(FormatUsers(users, Output::kText),
+            "user default on sanitize-payload ~* &* +@all -flushall"
+            "  # the proxies' password-file applies\n");
+}
+
+TEST(UserCommandsTest, BeforeTheFinalizationARedefinedDefaultMustSayHowToLogIn) {
+  EXPECT_TRUE(absl::IsFailedPrecondition(PlanSetUser({}, "default", "-flushall").status()));
   for (const char* rules : {"off", "nopass", ">secret"}) {
     EXPECT_TRUE(PlanSetUser({}, "default", rules).ok()) << rules;
   }

@@ -59,6 +59,7 @@ Connection::Connection(net::Socket socket, Server& server, uint64_t id,
   } else {
     session_ = std::make_unique<Session>(server.options_, server.service_, server.deadlines_,
                                          server.clock_, changed);
+    session_->SetPeer(peer_);
   }
 }
 

@@ -23,6 +23,7 @@ class Call {
   virtual ~Call() = default;
 
   virtual std::string_view path() const = 0;  // "/package.Service/Method"
+  virtual std::string_view peer() const = 0;  // host:port of the client
   // Of the names that the session was told to keep; a name may come more than once. Values of
   // names that end in "-bin" are decoded.
   virtual const Metadata& metadata() const = 0;

@@ -76,6 +76,8 @@ class Session {
   Session(const Session&) = delete;
   Session& operator=(const Session&) = delete;
 
+  // Sets what Call::peer returns.
+  void SetPeer(std::string address) { peer_ = std::move(address); }
   // May start calls. False: no HTTP/2; nothing more is to be sent or received.
   bool Receive(std::string_view bytes);
   // Appends what may be sent, until `out` has `limit` bytes or a little more. False as in Receive.
@@ -148,6 +150,7 @@ class Session {
   Deadlines* deadlines_;
   const Clock& clock_;
   absl::AnyInvocable<void()> changed_;
+  std::string peer_;
 
   size_t unsent_ = 0;
   size_t granted_ = 0;

@@ -43,6 +43,7 @@ class Session::Stream final : public Call, private Deadlines::Waiter {
   // --- Call.
 
   std::string_view path() const override { return path_; }
+  std::string_view peer() const override { return session_.peer_; }
   const Metadata& metadata() const override { return metadata_; }
   std::optional<Clock::Duration> deadline() const override {
     if (!deadline_.has_value()) return std::nullopt;

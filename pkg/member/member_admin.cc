@@ -131,9 +131,11 @@ absl::Status NoMemberHere(const absl::Status& why) {
 }  // namespace
 
 MemberAdmin::MemberAdmin(const datadir::DataDirectory& directory, MemberHost<GroupMember>& host,
-                         std::string version, obs::Logger logger, tls::Policy tls)
+                         const AddressCheck& address, std::string version, obs::Logger logger,
+                         tls::Policy tls)
     : directory_(directory),
       host_(host),
+      address_(address),
       version_(std::move(version)),
       logger_(std::move(logger)),
       tls_(std::move(tls)) {}
@@ -157,6 +159,7 @@ grpc::ServerUnaryReactor* MemberAdmin::Identify(grpc::CallbackServerContext* con
   FillIdentity(identity, reply);
   reply->set_program(std::string(datadir::ProgramOf(identity.kind)));
   reply->set_follows(follows());
+  reply->set_run(address_.run());
   return Answer(context, absl::OkStatus());
 }
 
@@ -175,6 +178,7 @@ grpc::ServerUnaryReactor* MemberAdmin::Status(grpc::CallbackServerContext* conte
                                               shardpb::StatusReply* reply) {
   FillIdentity(directory_.identity(), reply);
   reply->set_version(version_);
+  reply->set_unproven_address(address_.unproven_address());
   const bool is_meta = directory_.identity().kind == datadir::ServerKind::kMeta;
   reply->set_known_apply_level(is_meta ? shard::kFinalized.meta : shard::kFinalized.groups);
   if (tls_.accepts()) FillTls(tls_, reply->mutable_tls());
@@ -202,7 +206,7 @@ absl::StatusOr<std::shared_ptr<GroupMember>> MemberAdmin::MemberOf(const std::st
   if (absl::Status s = directory_.Quarantined(); !s.ok()) {
     return absl::UnimplementedError(s.message());
   }
-  if (directory_.identity().birth.has_value()) {
+  if (is_member()) {
     return absl::UnavailableError("the member is starting: retry the call");
   }
   return absl::UnimplementedError("this server is passive: it has no membership record yet");

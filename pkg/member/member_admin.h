@@ -9,6 +9,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "pkg/datadir/data_directory.h"
+#include "pkg/member/address_check.h"
 #include "pkg/member/group_member.h"
 #include "pkg/member/member_host.h"
 #include "pkg/obs/log.h"
@@ -52,15 +53,18 @@ class MemberAdmin : public shardpb::Admin::CallbackService {
                                     shardpb::CompactReply* reply) final;
 
  protected:
-  // `directory` and `host` outlive the service. `version` is the program's.
+  // The references outlive the service. `version` is the program's.
   MemberAdmin(const datadir::DataDirectory& directory, MemberHost<GroupMember>& host,
-              std::string version, obs::Logger logger, tls::Policy tls);
+              const AddressCheck& address, std::string version, obs::Logger logger,
+              tls::Policy tls);
 
   // Adds to `reply` what this kind of member tells beside the rest.
   virtual void FillStatus(GroupMember& /*member*/, shardpb::StatusReply* /*reply*/) const {}
   // The cluster whose catalog a passive server has; empty: none.
   virtual std::string follows() const { return ""; }
 
+  const AddressCheck& address_check() const { return address_; }
+  bool is_member() const { return directory_.identity().birth.has_value(); }
   // As rpc::CheckCluster, of the cluster that this directory was born into, or else follows.
   absl::Status CheckCluster(const std::string& cluster_id) const;
   // The member that runs here, which is not stopped before the pointer is gone. UNIMPLEMENTED: none
@@ -73,6 +77,7 @@ class MemberAdmin : public shardpb::Admin::CallbackService {
  private:
   const datadir::DataDirectory& directory_;
   MemberHost<GroupMember>& host_;
+  const AddressCheck& address_;
   const std::string version_;
   const obs::Logger logger_;
   const tls::Policy tls_;

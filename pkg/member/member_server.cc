@@ -27,7 +27,32 @@ MemberServer::MemberServer(const ServerOptions& options, const Environment& env,
              .quarantined = [this](const absl::Status& why) { OnQuarantined(why); },
              .keep_vote = [this](GroupMember& member) { KeepVoteOf(member); },
              .start_voter = [this] { return StartVoter(); },
-             .drop_vote = [this](const absl::Status& why) { EndVote(why); }}) {}
+             .drop_vote = [this](const absl::Status& why) { EndVote(why); }}),
+      address_check_({.run = raft_.run(),
+                      .was_member = directory_->identity().birth.has_value(),
+                      .place = [this] { return FindPlace(); },
+                      .on_proven = [this] { OnAddressProven(); },
+                      .admin = admin_client_,
+                      .executor = *address_thread_,
+                      .clock = env.clock,
+                      .logger = env.logger}) {}
+
+std::optional<AddressCheck::Place> MemberServer::FindPlace() {
+  const auto member = host_.Use();
+  if (member == nullptr) return std::nullopt;
+  AddressCheck::Place place{.gid = member->birth().gid()};
+  for (const raftnode::Peer& peer : member->replica().group().Peers()) {
+    if (peer.id == member->id()) {
+      place.self = peer;
+    } else {
+      place.peers.push_back(peer.address);
+    }
+  }
+  const raft::RaftStatus raft = member->replica().RaftStatus();
+  place.reached_by_peer =
+      raft.leader != raft::kNoNode && (raft.leader != raft.id || raft.conf.voters.size() > 1);
+  return place;
+}
 
 absl::Status MemberServer::ServeProbes() {
   KDB_ASSIGN_OR_RETURN(admin_http_,
@@ -127,6 +152,7 @@ void MemberServer::EndVote(const absl::Status& why) {
 void MemberServer::Stop() {
   obs::StopLog log(env_.clock, env_.logger);
   admin_client_.Cancel();
+  address_check_.Stop();
   log.Step("a start of the member");
   std::unique_ptr<GroupMember> member = host_.Close();
   log.End();

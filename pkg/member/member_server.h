@@ -4,12 +4,14 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "pkg/datadir/data_directory.h"
+#include "pkg/member/address_check.h"
 #include "pkg/member/environment.h"
 #include "pkg/member/group_member.h"
 #include "pkg/member/member_host.h"
@@ -61,6 +63,11 @@ class MemberServer {
   // the services use is gone.
   void Stop();
 
+  // These two run on the thread of address_check(), which the derived class starts once it listens.
+  // The first returns the member's place in its own log; nullopt: no member runs.
+  virtual std::optional<AddressCheck::Place> FindPlace();
+  virtual void OnAddressProven() {}
+
   // On the host's thread, all below.
   virtual absl::StatusOr<std::unique_ptr<storage::Engine>> OpenEngine(const std::string& dir) {
     return env_.open_engine(dir);
@@ -78,6 +85,7 @@ class MemberServer {
   SnapshotService& snapshots() { return snapshots_; }
   rpc::AdminClient& admin_client() { return admin_client_; }
   MemberHost<GroupMember>& host() { return host_; }
+  AddressCheck& address_check() { return address_check_; }
 
  private:
   absl::StatusOr<std::unique_ptr<GroupMember>> StartMember(const datadir::Identity& identity);
@@ -100,6 +108,8 @@ class MemberServer {
   rpc::AdminClient admin_client_{options_.listen.tls};
   AdminNewcomers newcomers_{admin_client_};
   MemberHost<GroupMember> host_;
+  const std::unique_ptr<Executor> address_thread_ = NewThreadExecutor("address");
+  AddressCheck address_check_;
 
   std::unique_ptr<rpc::Server> port_;
   std::unique_ptr<obs::AdminHttp> admin_http_;

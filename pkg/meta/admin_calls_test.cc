@@ -96,6 +96,12 @@ TEST_F(AdminCallsTest, EveryAdminCallRefusesAnotherCluster) {
       {"ReportStandby", [](auto& meta) { return meta.ReportStandby({}, kPatience); }},
       {"ListUsers", [](auto& meta) { return meta.ListUsers(kPatience).status(); }},
       {"ChangeUsers", [](auto& meta) { return meta.ChangeUsers({}, kPatience).status(); }},
+      {"ConfirmUsers",
+       [](auto& meta) {
+         metapb::ConfirmUsersRequest request;
+         request.set_cluster_id("nobody");
+         return meta.ConfirmUsers([&request] { return std::optional(request); }, kPatience);
+       }},
       {"Query", [](auto& meta) { return meta.Query(kPatience).status(); }},
       {"TransferLeader", [](auto& meta) { return meta.TransferLeader(0, 1, kPatience); }},
       {"Cordon",

@@ -13,10 +13,12 @@ class AdminService final : public member::MemberAdmin {
  public:
   // All references outlive the service.
   AdminService(const datadir::DataDirectory& directory,
-               member::MemberHost<member::GroupMember>& host, const StateHub& hub,
-               const FinalizerOptions& finalize, const std::string& version,
+               member::MemberHost<member::GroupMember>& host, const member::AddressCheck& address,
+               const StateHub& hub, const FinalizerOptions& finalize, const std::string& version,
                const obs::Logger& logger, const tls::Policy& tls = {})
-      : MemberAdmin(directory, host, version, logger, tls), hub_(hub), finalize_(finalize) {}
+      : MemberAdmin(directory, host, address, version, logger, tls),
+        hub_(hub),
+        finalize_(finalize) {}
 
   grpc::ServerUnaryReactor* OwnSlots(grpc::CallbackServerContext* context,
                                      const shardpb::OwnSlotsRequest* request,

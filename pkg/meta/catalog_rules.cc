@@ -19,7 +19,7 @@
 #include "pkg/meta/rescue/rescue_rules.h"
 #include "pkg/meta/role/role_rules.h"
 #include "pkg/meta/slot_owners.h"
-#include "pkg/meta/user_rules.h"
+#include "pkg/meta/users/user_rules.h"
 
 namespace kdb::meta {
 namespace {

@@ -1,5 +1,6 @@
 #include "pkg/meta/meta_server.h"
 
+#include <functional>
 #include <utility>
 
 #include "pkg/base/status.h"
@@ -46,8 +47,8 @@ MetaServer::MetaServer(const MetaOptions& options, const member::Environment& en
                 [this](const catalog::BirthCertificate& certificate) {
                   return host().AcceptBirth(certificate);
                 }),
-      admin_service_(directory(), host(), hub_, options.reconciler.finalize, options.version,
-                     env.logger, options.listen.tls),
+      admin_service_(directory(), host(), address_check(), hub_, options.reconciler.finalize,
+                     options.version, env.logger, options.listen.tls),
       long_calls_(kLongCalls, kMaxQueuedCalls),
       short_calls_(kShortCalls, kMaxQueuedCalls),
       meta_service_({founding_, operations_, probe_, log_, hub_, long_calls_, short_calls_,
@@ -57,7 +58,8 @@ MetaServer::MetaServer(const MetaOptions& options, const member::Environment& en
           "kdb_abandoned",
           "1 if a disaster recovery has abandoned this member's group, which never serves again")),
       gossip_({.knowledge = [this] { return succession_.knowledge(); },
-               .on_catalog = [this](const catalog::Catalog& catalog) { OnGossip(catalog); }},
+               .on_catalog = [this](const catalog::Catalog& catalog) { OnGossip(catalog); },
+               .on_dialled = std::bind_front(&member::AddressCheck::NoteDialled, &address_check())},
               options.listen.tls, env.logger) {}
 
 absl::Status MetaServer::Open() {
@@ -68,8 +70,10 @@ absl::Status MetaServer::Open() {
   KDB_RETURN_IF_ERROR(ServeProbes());
   KDB_RETURN_IF_ERROR(StartIfBorn());
   gossip_.Start();
-  return Listen(
-      {&meta_service_, &admin_service_, &recovery_service_, &rescue_service_, &gossip_.service()});
+  KDB_RETURN_IF_ERROR(Listen(
+      {&meta_service_, &admin_service_, &recovery_service_, &rescue_service_, &gossip_.service()}));
+  address_check().Start();
+  return absl::OkStatus();
 }
 
 void MetaServer::OnGossip(const catalog::Catalog& catalog) {
@@ -111,6 +115,14 @@ absl::StatusOr<std::unique_ptr<member::Replica>> MetaServer::StartReplica(
 void MetaServer::OnMemberStarted() {
   const datadir::Identity identity = directory().identity();
   reconciler_.Start(*identity.birth, identity.self()->id());
+}
+
+std::optional<member::AddressCheck::Place> MetaServer::FindPlace() {
+  std::optional<member::AddressCheck::Place> place = MemberServer::FindPlace();
+  if (const StatePtr state = hub_.Latest(); place && state != nullptr) {
+    place->catalog = {state, &state->catalog()};
+  }
+  return place;
 }
 
 }  // namespace kdb::meta

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 
 #include "absl/status/statusor.h"
 #include "pkg/member/member_server.h"
@@ -45,6 +46,8 @@ class MetaServer final : public member::MemberServer {
   absl::Status Open();
   void OnGossip(const catalog::Catalog& catalog);
   void NoteAbandoned();
+  std::optional<member::AddressCheck::Place> FindPlace() override;
+  void OnAddressProven() override { reconciler_.Kick(); }
 
   absl::StatusOr<std::unique_ptr<member::Replica>> StartReplica(
       const datadir::Identity& identity, const raftnode::Options& raft,
@@ -57,7 +60,7 @@ class MetaServer final : public member::MemberServer {
 
   const MetaOptions options_;
   const bool started_empty_ = !directory().identity().birth.has_value();
-  StateHub hub_;
+  StateHub hub_{[this] { return address_check().status(); }};
   CatalogLog log_;
   Reports reports_;
   const std::unique_ptr<Executor> reconciling_ = NewThreadExecutor("reconciler");

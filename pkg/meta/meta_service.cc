@@ -8,6 +8,7 @@
 #include "pkg/meta/catalog_checks.h"
 #include "pkg/meta/recovery_rules.h"
 #include "pkg/meta/role/role_rules.h"
+#include "pkg/meta/users/confirm_stream.h"
 #include "pkg/meta/watch_stream.h"
 #include "pkg/rpc/audit.h"
 #include "pkg/rpc/channel.h"
@@ -278,6 +279,11 @@ grpc::ServerUnaryReactor* MetaService::ChangeUsers(grpc::CallbackServerContext* 
   return RunOn(parts_.long_calls, context, [this, request, reply](SteadyTime deadline) {
     return parts_.operations.ChangeUsers(*request, deadline, reply);
   });
+}
+
+grpc::ServerBidiReactor<metapb::ConfirmUsersRequest, metapb::ConfirmUsersReply>*
+MetaService::ConfirmUsers(grpc::CallbackServerContext* context) {
+  return ConfirmStream::Start(parts_.operations, *context);
 }
 
 grpc::ServerUnaryReactor* MetaService::Query(grpc::CallbackServerContext* context,

@@ -96,6 +96,8 @@ class MetaService final : public metapb::Meta::CallbackService {
   grpc::ServerUnaryReactor* ChangeUsers(grpc::CallbackServerContext* context,
                                         const metapb::ChangeUsersRequest* request,
                                         metapb::UsersReply* reply) override;
+  grpc::ServerBidiReactor<metapb::ConfirmUsersRequest, metapb::ConfirmUsersReply>* ConfirmUsers(
+      grpc::CallbackServerContext* context) override;
   grpc::ServerUnaryReactor* Query(grpc::CallbackServerContext* context,
                                   const metapb::QueryRequest* request,
                                   metapb::QueryReply* reply) override;

@@ -285,7 +285,10 @@ absl::StatusOr<uint64_t> Operations::Recover(const catalog::Catalog& catalog, ui
 }
 
 absl::Status Operations::Admit(const std::string& cluster_id) const {
-  KDB_RETURN_IF_ERROR(log_.CheckLeader());
+  const absl::Status leads = log_.CheckLeader();
+  // A cause says more than that no leader is known.
+  if (rpc::LeaderOf(leads).empty()) KDB_RETURN_IF_ERROR(hub_.stopped());
+  KDB_RETURN_IF_ERROR(leads);
   const StatePtr state = hub_.Latest();
   KDB_RETURN_IF_ERROR(rpc::CheckCluster(state->catalog().cluster_id(), cluster_id));
   return CheckHasCatalog(*state);

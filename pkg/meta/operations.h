@@ -11,6 +11,7 @@
 #include "pkg/meta/balance/spread.h"
 #include "pkg/meta/catalog_log.h"
 #include "pkg/meta/reconciler.h"
+#include "pkg/meta/users/confirmations.h"
 #include "pkg/rpc/admin_calls.h"
 #include "proto/meta.pb.h"
 #include "proto/rescue.pb.h"
@@ -21,6 +22,8 @@ struct OperationsOptions {
   // A call waits this long for newer reports before it refuses because of a report. A group that
   // has just joined, or was just upgraded, needs a moment to raise its level and to say so.
   std::chrono::milliseconds await_reports{2500};
+  // A change of users waits this long for the proxies. A new leader needs as long to hear them all.
+  std::chrono::milliseconds await_proxies{2000};
 };
 
 // Thread-safe. Calls block until `deadline` at most and may be repeated: what is so already is OK
@@ -61,11 +64,15 @@ class Operations {
   absl::Status PlanGroups(const metapb::SetGroupsRequest& request, SteadyTime deadline,
                           metapb::Plan* reply);
   absl::Status SetBalance(const metapb::SetBalanceRequest& request, SteadyTime deadline);
-  // These two are in operations_users.cc.
+  // These five are in users/operations_users.cc. The last three serve a stream of ConfirmUsers, and
+  // do not block.
   absl::Status ListUsers(const metapb::ListUsersRequest& request, SteadyTime deadline,
                          metapb::UsersReply* reply);
   absl::Status ChangeUsers(const metapb::ChangeUsersRequest& request, SteadyTime deadline,
                            metapb::UsersReply* reply);
+  uint64_t OpenConfirmations();
+  absl::Status ConfirmUsers(uint64_t stream, const metapb::ConfirmUsersRequest& request);
+  void CloseConfirmations(uint64_t stream);
   // These three are in role/operations_role.cc.
   absl::Status ChangeRole(const metapb::ChangeRoleRequest& request, SteadyTime deadline,
                           metapb::ChangeRoleReply* reply);
@@ -113,6 +120,9 @@ class Operations {
   absl::Status AwaitReports(SteadyTime deadline, absl::FunctionRef<absl::Status()> check);
   absl::Status LogMoved(const metapb::ReportRequest& request, SteadyTime deadline);
 
+  // Waits briefly until every serving proxy enforces the users of this version of the catalog.
+  absl::Status AwaitProxies(uint64_t version, SteadyTime deadline);
+
   const OperationsOptions options_;
   CatalogLog& log_;
   StateHub& hub_;
@@ -120,6 +130,7 @@ class Operations {
   Reconciler& reconciler_;
   rpc::AdminCalls& admin_;
   const Clock& clock_;
+  UserConfirmations confirmations_{clock_};
 };
 
 }  // namespace kdb::meta

@@ -182,6 +182,11 @@ bool ProxyReports::HasHeardAll(uint64_t term) {
   return HasHeardAllLocked(term);
 }
 
+SteadyTime ProxyReports::HearsSince(uint64_t term) {
+  MutexLock lock(mu_);
+  return term == term_ ? hears_all_since_ : clock_.Now();
+}
+
 std::optional<std::string> ProxyReports::HostBelow(uint32_t apply_level) {
   MutexLock lock(mu_);
   for (const auto& [_, report] : reports_) {

@@ -66,6 +66,8 @@ class ProxyReports {
   metapb::RunningProxies Running(uint64_t term);
   // Whether this leader has led long enough to hear every running proxy.
   bool HasHeardAll(uint64_t term);
+  // Returns the time since which this leader gets the proxies' reports: now, if `term` is new.
+  SteadyTime HearsSince(uint64_t term);
   // Returns the host of a running proxy that does not support `apply_level`.
   std::optional<std::string> HostBelow(uint32_t apply_level);
 

@@ -81,7 +81,8 @@ absl::Status Reconciler::Trouble(uint64_t gid) const {
 bool Reconciler::Pass() {
   const CatalogLog::Leadership leadership = log_.leadership();
   const StatePtr state = hub_.Latest();
-  const bool leads = leadership.role == raft::Role::kLeader && state != nullptr;
+  const bool leads =
+      leadership.role == raft::Role::kLeader && state != nullptr && hub_.stopped().ok();
   ShowMoves(leads ? state.get() : nullptr);
   if (state != nullptr) finalizer_.Show(state->catalog(), leads);
   if (!leads) return true;

@@ -58,8 +58,9 @@ void StateHub::Stop(const absl::Status& why) {
 }
 
 absl::Status StateHub::stopped() const {
+  const absl::Status proven = proof_();
   MutexLock lock(mu_);
-  return stopped_;
+  return stopped_.ok() ? proven : stopped_;
 }
 
 void StateHub::SetBehind(const absl::Status& why) {

@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/functional/function_ref.h"
@@ -27,6 +28,10 @@ class StateHub {
     virtual void OnChange() = 0;
   };
 
+  // While `proof` returns an error, the hub counts as stopped. It is member::AddressCheck::status.
+  explicit StateHub(std::function<absl::Status()> proof) : proof_(std::move(proof)) {}
+  StateHub() = default;
+
   // States come in order.
   void Publish(const StatePtr& state);
   // nullptr until the first Publish.
@@ -42,7 +47,7 @@ class StateHub {
   // Ends waits and watches, present and future, for this reason, which is not OK. Called again, the
   // newest reason counts.
   void Stop(const absl::Status& why);
-  // OK, or why it was stopped.
+  // OK, or why the catalog must not be served or acted on.
   absl::Status stopped() const;
 
   // Not OK: this server does not follow its group, for this reason. Watchers are given what is here
@@ -57,6 +62,7 @@ class StateHub {
  private:
   void TellSubscribers();
 
+  const std::function<absl::Status()> proof_ = absl::OkStatus;
   mutable Mutex mu_;
   CondVar changed_;
   absl::Status stopped_ ABSL_GUARDED_BY(mu_);

@@ -32,6 +32,17 @@ class Witness final : public StateHub::Subscriber {
   std::vector<uint64_t> seen_;
 };
 
+TEST(StateHubTest, CountsAsStoppedUntilTheAddressIsProven) {
+  absl::Status proof = absl::UnavailableError("a copy");
+  StateHub hub([&proof] { return proof; });
+  EXPECT_EQ(hub.stopped(), proof);
+  proof = absl::OkStatus();
+  EXPECT_EQ(hub.stopped(), absl::OkStatus());
+  hub.Stop(absl::UnavailableError("removed"));
+  proof = absl::UnavailableError("a copy");
+  EXPECT_EQ(hub.stopped(), absl::UnavailableError("removed"));
+}
+
 TEST(StateHubTest, TellsOfTheStateThatIsThereAndOfLaterOnes) {
   StateHub hub;
   auto first = std::make_shared<Witness>(hub);

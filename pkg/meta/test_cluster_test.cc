@@ -229,6 +229,7 @@ grpc::ServerUnaryReactor* FakeKv::Query(grpc::CallbackServerContext* context,
 MetaProcess::MetaProcess(const std::string& dir, uint32_t known_level) : fs_(NewPosixFileSystem()) {
   options_.known_level = known_level;
   options_.operations.await_reports = std::chrono::milliseconds(20);
+  options_.operations.await_proxies = std::chrono::milliseconds(20);
   options_.member.data_dir = dir;
   options_.listen.address = "127.0.0.1:0";
   options_.admin_listen = "127.0.0.1:0";

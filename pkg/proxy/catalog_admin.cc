@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "pkg/base/mutex.h"
+#include "pkg/proxy/auth/confirmer.h"
 #include "pkg/rpc/generation.h"
 #include "pkg/rpc/leave_group.h"
 
@@ -108,6 +109,9 @@ class MetaCatalogAdmin final : public CatalogAdmin {
       done(Meta()->ReportProxy(request, query_timeout_));
     });
   }
+  void ConfirmUsers(const metapb::ConfirmUsersRequest& request) override {
+    confirmer_.Confirm(request);
+  }
   void Learn(const std::vector<std::string>& meta_servers, const std::string& cluster_id) override {
     Meta()->Learn(meta_servers, cluster_id);
   }
@@ -186,6 +190,7 @@ class MetaCatalogAdmin final : public CatalogAdmin {
   std::shared_ptr<rpc::MetaClient> meta_ ABSL_GUARDED_BY(mu_);  // shared with the calls under way
   uint64_t generation_ ABSL_GUARDED_BY(mu_) = 0;
   std::vector<QueryDone> asking_ ABSL_GUARDED_BY(mu_);
+  UsersConfirmer confirmer_{[this] { return Meta(); }};
   // A change may take long; questions do not wait for it.
   std::unique_ptr<Executor> queries_;
   std::unique_ptr<Executor> slot_stats_;

@@ -39,6 +39,8 @@ class CatalogAdmin {
   // As rpc::EditUsers. `edit` runs on any thread.
   virtual void EditUsers(rpc::UsersEdit edit, UsersDone done) = 0;
   virtual void ReportProxy(metapb::ReportProxyRequest request, ReportDone done) = 0;
+  // Tells meta's leader, now and whenever it changes, that the proxy enforces these users.
+  virtual void ConfirmUsers(const metapb::ConfirmUsersRequest&) {}
   // Where the catalog says that meta's servers are, beside those that were configured, and whose it
   // is: calls are for this cluster, unless one was configured.
   virtual void Learn(const std::vector<std::string>&, const std::string&) {}

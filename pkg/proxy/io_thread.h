@@ -21,6 +21,7 @@
 #include "pkg/net/dialer.h"
 #include "pkg/obs/limited_log.h"
 #include "pkg/obs/log.h"
+#include "pkg/proxy/auth/protected_mode.h"
 #include "pkg/proxy/client_gate.h"
 #include "pkg/proxy/commands/local_command.h"
 #include "pkg/proxy/connection.h"
@@ -70,6 +71,7 @@ struct IoShared {
   net::Intake arriving;  // large replies of all shard groups
   routing::ReplyRoom reply_room;
   const tls::Policy client_tls;
+  ProtectedMode protected_mode;
   obs::LimitedLog refusals{logger};
   std::vector<IoThread*> threads{};      // before the first starts
   std::atomic<int64_t> output_bytes{0};  // unread replies of all clients
@@ -139,6 +141,7 @@ class IoThread {
   // Returns what RefusalOf says of this thread's catalog.
   std::string_view refusal() const { return refusal_; }
   ClientGate& gate() { return gate_; }
+  ProtectedMode& protected_mode() { return shared_.protected_mode; }
   routing::Router& router() { return *router_; }
   SubscriberIndex& subscribers() { return subscribers_; }
   Tracker& tracker() { return tracker_; }

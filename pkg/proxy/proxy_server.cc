@@ -43,7 +43,7 @@ ProxyServer::ProxyServer(const ProxyOptions& options, const Clock& clock, Random
       logger_(std::move(logger)),
       passwords_(options.password_file, logger_, options.extra_password_file),
       users_(
-          passwords_, logger_, [this] { OnUsersChanged(); }, options_.disabled_commands),
+          passwords_, logger_, [this] { FollowUsers([] {}); }, options_.disabled_commands),
       denials_(clock, metrics, logger_),
       metrics_(metrics),
       feed_(options.name, clock_, options.tls),
@@ -68,7 +68,8 @@ ProxyServer::ProxyServer(const ProxyOptions& options, const Clock& clock, Random
               net::Intake(options.max_input_total_bytes),
               net::Intake(options.max_output_total_bytes / kArrivingShare),
               routing::ReplyRoom(options.max_output_total_bytes / kReplyRoomShare),
-              options.client_tls} {
+              options.client_tls,
+              ProtectedMode(options.protected_mode, users_, options.client_tls, clock_, logger_)} {
   info_.version = options.version;
   info_.run_id = NewRunId(random_);
   info_.cluster_mode = options.redis_mode == "cluster";
@@ -214,6 +215,7 @@ void ProxyServer::WatchCatalog() {
 
 void ProxyServer::OnCatalog(const catalog::Catalog& catalog) {
   users_.Set(catalog.users(), catalog.version());
+  ConfirmUsers(catalog);
   auto table = shard::SlotTable::Build(catalog);
   if (!table.ok()) {
     logger_->error("catalog version {} is refused: {}", catalog.version(),
@@ -243,9 +245,18 @@ void ProxyServer::OnCatalog(const catalog::Catalog& catalog) {
 }
 
 // A client that is between two threads catches up with its next command.
-void ProxyServer::OnUsersChanged() {
+void ProxyServer::FollowUsers(Task done) {
   clients_.VisitAll([](Connection& connection) { return connection.session().FollowUsers(); },
-                    [](size_t /*counted*/) {});
+                    [done = std::move(done)](size_t /*counted*/) mutable { done(); });
+}
+
+void ProxyServer::ConfirmUsers(const catalog::Catalog& catalog) {
+  metapb::ConfirmUsersRequest request;
+  request.set_cluster_id(catalog.cluster_id());
+  request.set_proxy(info_.run_id);
+  request.set_address(fmt::format("{}:{}", HostName(), info_.port));
+  request.set_catalog_version(catalog.version());
+  FollowUsers([this, request = std::move(request)] { catalog_->ConfirmUsers(request); });
 }
 
 absl::Status ProxyServer::readiness() const {

@@ -41,6 +41,7 @@ struct ProxyOptions {
   std::string version = "0.0.0";        // for INFO
   std::string password_file;  // empty: no password. Every line is one; read again when it changes
   std::string extra_password_file;             // has more passwords, and may be missing
+  bool protected_mode = true;                  // see auth/protected_mode.h
   std::vector<std::string> disabled_commands;  // from acl::ParseDisabledCommands
   std::string redis_mode = "standalone";       // or "cluster"
   std::string cluster_announce;  // host:port for clients of Redis Cluster; empty: the socket's own
@@ -99,7 +100,10 @@ class ProxyServer {
   std::vector<IoThread*> Threads() const;
   void WatchCatalog();
   void OnCatalog(const catalog::Catalog& catalog);
-  void OnUsersChanged();
+  // Makes every connection follow the present users, and then calls `done` on any thread.
+  void FollowUsers(Task done);
+  // Tells meta once every connection follows the users of `catalog`.
+  void ConfirmUsers(const catalog::Catalog& catalog);
   void Report();
 
   const ProxyOptions options_;

@@ -63,6 +63,7 @@ constexpr Rule kMethods[] = {
     {"/kdb.metapb.Meta/ForgetCommands", kAdmins, kAudited},
     {"/kdb.metapb.Meta/ListUsers", kAdmins | kProxy},
     {"/kdb.metapb.Meta/ChangeUsers", kAdmins | kProxy, kAudited},
+    {"/kdb.metapb.Meta/ConfirmUsers", kProxy},
     // Meta refuses these three to proxies if proxy-admin is off.
     {"/kdb.metapb.Meta/Join", kAdmins | kProxy, kAudited},
     {"/kdb.metapb.Meta/Leave", kAdmins | kProxy, kAudited},

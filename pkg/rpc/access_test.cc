@@ -120,6 +120,7 @@ class AccessTest : public ::testing::Test {
     more.insert("Source/Mark");
     more.erase("Meta/Report");
     more.erase("Meta/ReportProxy");
+    more.erase("Meta/ConfirmUsers");
     return more;
   }
   std::string Log() {
@@ -153,9 +154,10 @@ TEST_F(AccessTest, EachRoleAtAKvServer) {
   Serve(ca_.Require(Role::kKv));
   EXPECT_EQ(Usable(ca_.Require(Role::kKv)),
             ReadsAnd({"Admin/AcceptBirth", "Meta/Report", "Gossip/Tell", "R", "S", "C"}));
-  EXPECT_EQ(Usable(ca_.Require(Role::kProxy)),
-            ReadsAnd({"Meta/ReportProxy", "Meta/ListMoves", "Meta/ListWeights", "Meta/Join",
-                      "Meta/Leave", "Meta/Move", "Meta/ListUsers", "Meta/ChangeUsers", "C", "P"}));
+  EXPECT_EQ(
+      Usable(ca_.Require(Role::kProxy)),
+      ReadsAnd({"Meta/ReportProxy", "Meta/ListMoves", "Meta/ListWeights", "Meta/Join", "Meta/Leave",
+                "Meta/Move", "Meta/ListUsers", "Meta/ChangeUsers", "Meta/ConfirmUsers", "C", "P"}));
   EXPECT_EQ(Usable(ca_.Require(Role::kAdmin)),
             AdminCallsAnd(BackupCallsAnd({"C", "Copies/Fence", "Rescue/Step"})));
   EXPECT_EQ(Usable(ca_.Require(Role::kBackup)), ReadsAnd(BackupCallsAnd({})));

@@ -85,9 +85,11 @@ absl::Status AdminClient::TransferLeader(const std::string& address,
 
 absl::StatusOr<catalog::Catalog> AdminClient::Query(const std::string& address, Timeout timeout) {
   CallContext context(calls_, timeout);
+  shardpb::QueryRequest request;
+  request.set_for_recovery(true);
   shardpb::QueryReply reply;
   KDB_RETURN_IF_ERROR(
-      FromServer(address, connections_.To(address)->stub->Query(&context, {}, &reply)));
+      FromServer(address, connections_.To(address)->stub->Query(&context, request, &reply)));
   return std::move(*reply.mutable_catalog());
 }
 

@@ -41,6 +41,7 @@ class AdminClient final : public AdminCalls {
                               const shardpb::TransferLeaderRequest& request, Timeout timeout,
                               std::string* leader_hint) override;
 
+  // For recoveries: a kv server that has moved answers too, so its catalog may be a clone's.
   absl::StatusOr<catalog::Catalog> Query(const std::string& address, Timeout timeout);
   absl::Status SetLogLevel(const std::string& address, const shardpb::SetLogLevelRequest& request,
                            Timeout timeout);

@@ -18,6 +18,15 @@ constexpr std::chrono::milliseconds kKvTimeout{3000};  // a connection is made, 
 // Without any catalog a proxy cannot serve, and a new cluster has its first one any moment.
 constexpr std::chrono::milliseconds kMaxFirstBackoff{200};
 
+std::vector<std::string> KvServersOf(const catalog::Catalog& catalog) {
+  std::vector<std::string> servers;
+  for (const catalog::Group& group : catalog.groups()) {
+    if (group.state() == catalog::Group::ABANDONED) continue;
+    for (const catalog::Member& member : group.members()) servers.push_back(member.address());
+  }
+  return servers;
+}
+
 }  // namespace
 
 CatalogWatcher::CatalogWatcher(CatalogWatcherOptions options, OnCatalog on_catalog,
@@ -131,29 +140,37 @@ bool CatalogWatcher::Watch(const std::string& address) {
   return version_ > had || (ours && refresh_) || offer_.has_value();
 }
 
+// The catalog's servers take turns: there may be hundreds, and a silent one delays the next watch.
 void CatalogWatcher::AskKvServers() {
   for (const std::string& address : options_.kv_seeds) {
-    grpc::ClientContext context;
-    context.set_deadline(std::chrono::system_clock::now() + kKvTimeout);
-    {
-      MutexLock lock(mu_);
-      if (stopping_ || offer_.has_value()) return;
-      running_ = &context;
-    }
-    auto stub = shardpb::Admin::NewStub(NewChannel(address, "catalog", options_.tls));
-    shardpb::QueryReply reply;
-    grpc::Status status = stub->Query(&context, {}, &reply);
-    {
-      MutexLock lock(mu_);
-      running_ = nullptr;
-    }
-    if (status.ok()) {
-      troubles_.erase(address);
-      Take(reply.catalog(), address);
-    } else {
-      troubles_[address] = std::string(FromServer(address, status).message());
-    }
+    const absl::Status asked = AskKvServer(address);
+    troubles_.erase(address);
+    if (!asked.ok() && !absl::IsCancelled(asked)) troubles_[address] = std::string(asked.message());
   }
+  if (kv_servers_.empty()) return;
+  const std::string address = kv_servers_[next_kv_server_++ % kv_servers_.size()];
+  if (const absl::Status asked = AskKvServer(address); !asked.ok()) {
+    logger_->debug("a kv server gave no catalog: {}", std::string(asked.message()));
+  }
+}
+
+absl::Status CatalogWatcher::AskKvServer(const std::string& address) {
+  grpc::ClientContext context;
+  context.set_deadline(std::chrono::system_clock::now() + kKvTimeout);
+  {
+    MutexLock lock(mu_);
+    if (stopping_ || offer_.has_value()) return absl::CancelledError("it was not asked");
+    running_ = &context;
+  }
+  auto stub = shardpb::Admin::NewStub(NewChannel(address, "catalog", options_.tls));
+  shardpb::QueryReply reply;
+  const grpc::Status status = stub->Query(&context, {}, &reply);
+  {
+    MutexLock lock(mu_);
+    running_ = nullptr;
+  }
+  if (status.ok()) Take(reply.catalog(), address);
+  return FromServer(address, status);
 }
 
 void CatalogWatcher::Warn() {
@@ -222,6 +239,7 @@ void CatalogWatcher::Adopt(const catalog::Catalog& catalog) {
   version_ = catalog.version();
   generation_ = GenerationOf(catalog);
   if (gossip_ != nullptr) {
+    kv_servers_ = KvServersOf(catalog);
     auto known = std::make_shared<const catalog::Catalog>(catalog);
     MutexLock lock(mu_);
     known_.swap(known);

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
 #include "pkg/base/mutex.h"
 #include "pkg/base/random.h"
 #include "pkg/obs/limited_log.h"
@@ -29,7 +30,7 @@ class GrpcGossip;
 
 struct CatalogWatcherOptions {
   std::vector<std::string> meta_seeds;
-  std::vector<std::string> kv_seeds;  // may be empty
+  std::vector<std::string> kv_seeds;  // may be empty; the first catalog names more
   std::string cluster_id;  // catalogs of others are refused; empty: the first one seen decides
   std::chrono::milliseconds min_backoff{50};
   std::chrono::milliseconds max_backoff{1000};
@@ -65,6 +66,8 @@ class CatalogWatcher {
   // True when it gave a newer catalog, or was left because of Refresh.
   bool Watch(const std::string& address);
   void AskKvServers();
+  // Returns the call's error, or CANCELLED if the watcher has something better to do.
+  absl::Status AskKvServer(const std::string& address);
   // Says why there is no catalog, once that has lasted.
   void Warn();
   // False when the reply is damaged, or Take refuses it.
@@ -88,6 +91,8 @@ class CatalogWatcher {
   OnCatalog on_catalog_;
   Random random_;
   std::vector<std::string> meta_servers_;  // the seeds, then those that the catalog names
+  std::vector<std::string> kv_servers_;    // those of the catalog; empty unless it gossips
+  size_t next_kv_server_ = random_.Next();
   std::string cluster_id_;
   uint64_t version_ = 0;
   uint64_t generation_ = options_.generation;

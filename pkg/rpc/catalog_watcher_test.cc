@@ -243,7 +243,7 @@ TEST(CatalogWatcherTest, AsksForTheWholeCatalogAfterADamagedDifference) {
 // A kv server that has a catalog.
 class FakeKv final : public shardpb::Admin::Service {
  public:
-  FakeKv() {
+  explicit FakeKv(uint64_t version = 1) : version_(version) {
     grpc::ServerBuilder builder;
     builder.RegisterService(this);
     int port = 0;
@@ -254,14 +254,35 @@ class FakeKv final : public shardpb::Admin::Service {
 
   grpc::Status Query(grpc::ServerContext*, const shardpb::QueryRequest*,
                      shardpb::QueryReply* reply) override {
-    reply->mutable_catalog()->set_version(1);
+    reply->mutable_catalog()->set_version(version_);
     return grpc::Status::OK;
   }
 
  private:
+  const uint64_t version_;
   std::string address_;
   std::unique_ptr<grpc::Server> server_;
 };
+
+TEST(CatalogWatcherTest, AsksEachKvServerOfTheCatalogWhileMetaIsSilent) {
+  FakeKv stale(1), current(3);
+  net::RawSocket closed;
+  const std::string silent = net::OnLoopback(closed.Listen());
+  closed.Close();
+  catalog::Catalog first;
+  first.set_version(2);
+  for (const std::string& address : {silent, stale.address(), current.address()}) {
+    first.add_groups()->add_members()->set_address(address);
+  }
+  std::promise<void> updated;
+  const auto take = [&](const catalog::Catalog& catalog) {
+    if (catalog.version() == 3) updated.set_value();
+  };
+  CatalogWatcher watcher({.meta_seeds = {silent}, .kv_seeds = {}, .cluster_id = ""}, take,
+                         obs::NullLogger(), Random(1));
+  watcher.Offer(first);
+  EXPECT_EQ(updated.get_future().wait_for(kWatchPatience), std::future_status::ready);
+}
 
 TEST(CatalogWatcherTest, LogsWhyMetaDoesNotAnswer) {
   FakeKv kv;

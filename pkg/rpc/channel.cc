@@ -39,7 +39,9 @@ std::string WithLikelyCause(const std::string& why) {
   }
   if (has("http1.x")) return "the port requires TLS, or does not serve gRPC";
   if (!has("Socket closed") && !has("reset by peer") && !has("Broken pipe")) return why;
-  return why + " (the server may require TLS, or trust another CA: check --tls-dir)";
+  return why +
+         " (the server may require TLS, or trust another CA: check --tls-dir. Without TLS, it may "
+         "admit only root and its own user: see its log)";
 }
 
 // The address for which TargetOf made `relayed`. Any other is returned as it is.

@@ -1,5 +1,9 @@
 #include "pkg/rpc/edit_users.h"
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
 #include <chrono>
 
 #include "pkg/base/status.h"
@@ -22,6 +26,19 @@ absl::StatusOr<metapb::UsersReply> EditUsers(MetaClient& meta, const UsersEdit& 
     users = meta.ChangeUsers(request, left());
     if (!absl::IsAlreadyExists(users.status()) || left().count() <= 0) return users;
   }
+}
+
+absl::Status CheckConfirmed(const metapb::UsersReply& users,
+                            const std::vector<std::string>& names) {
+  if (std::ranges::find_first_of(names, users.unconfirmed()) == names.end()) {
+    return absl::OkStatus();
+  }
+  const bool one = users.late_proxies_size() == 1;
+  return absl::UnavailableError(fmt::format(
+      "the change is stored, but the {} {} {} not confirmed it, and may still allow what "
+      "it revokes; stop {} if {} stalled or cut off from meta",
+      one ? "proxy" : "proxies", fmt::join(users.late_proxies(), ", "), one ? "has" : "have",
+      one ? "that proxy" : "those proxies", one ? "it is" : "they are"));
 }
 
 const catalog::User* FindUser(const metapb::UsersReply& users, std::string_view name) {

@@ -16,9 +16,14 @@ using UserChanges = std::vector<catalog::UserChange>;
 using UsersEdit = std::function<absl::StatusOr<UserChanges>(const metapb::UsersReply& now)>;
 
 // Returns the users after the changes. Errors are those of `edit` and of ChangeUsers. After
-// DEADLINE_EXCEEDED the changes may or may not have been made.
+// DEADLINE_EXCEEDED the changes may or may not have been made. A caller that reports the change
+// to a person passes the result to CheckConfirmed.
 absl::StatusOr<metapb::UsersReply> EditUsers(MetaClient& meta, const UsersEdit& edit,
                                              MetaClient::Timeout timeout);
+
+// UNAVAILABLE: one of the users has lost a right, and a serving proxy has not confirmed that. The
+// message says that the change is stored.
+absl::Status CheckConfirmed(const metapb::UsersReply& users, const std::vector<std::string>& names);
 
 // nullptr: there is no such user.
 const catalog::User* FindUser(const metapb::UsersReply& users, std::string_view name);

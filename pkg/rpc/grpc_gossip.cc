@@ -17,6 +17,12 @@ constexpr size_t kMaxGossipConnections = 64;
 // Less than a round, so that no round waits for gRPC's next attempt to connect.
 constexpr std::chrono::milliseconds kGossipRenewAfter{500};
 
+// Some versions of gRPC escape the brackets.
+bool IsLoopbackPeer(std::string_view uri) {
+  return uri.starts_with("ipv4:127.") || uri.starts_with("ipv6:[::1]") ||
+         uri.starts_with("ipv6:%5B::1%5D");
+}
+
 }  // namespace
 
 class GrpcGossip::Calls final : public GossipCalls {
@@ -84,10 +90,13 @@ class GrpcGossip::Calls final : public GossipCalls {
 
 class GrpcGossip::Service final : public gossippb::Gossip::CallbackService {
  public:
-  explicit Service(rpc::Gossip& gossip) : gossip_(gossip) {}
+  Service(rpc::Gossip& gossip, std::function<void(std::string_view, bool)> on_dialled)
+      : gossip_(gossip), on_dialled_(std::move(on_dialled)) {}
 
   grpc::ServerUnaryReactor* Ask(grpc::CallbackServerContext* context, const gossippb::View* request,
                                 gossippb::View* reply) override {
+    const grpc::string_ref dialled = context->ExperimentalGetAuthority();
+    on_dialled_({dialled.data(), dialled.size()}, IsLoopbackPeer(context->peer()));
     *reply = gossip_.Answer(*request);
     return Succeed(context);
   }
@@ -106,12 +115,13 @@ class GrpcGossip::Service final : public gossippb::Gossip::CallbackService {
   }
 
   rpc::Gossip& gossip_;
+  const std::function<void(std::string_view, bool)> on_dialled_;
 };
 
 GrpcGossip::GrpcGossip(GossipHost host, const tls::Policy& tls, obs::Logger logger)
     : calls_(std::make_unique<Calls>(*thread_, tls)),
-      gossip_(std::move(host), *calls_, *thread_, clock_, Random(SystemSeed()), std::move(logger)),
-      service_(std::make_unique<Service>(gossip_)) {}
+      gossip_(host, *calls_, *thread_, clock_, Random(SystemSeed()), std::move(logger)),
+      service_(std::make_unique<Service>(gossip_, std::move(host.on_dialled))) {}
 
 GrpcGossip::~GrpcGossip() { Stop(); }
 

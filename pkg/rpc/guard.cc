@@ -1,33 +1,54 @@
 #include "pkg/rpc/guard.h"
 
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <utility>
 
 #include "absl/strings/escaping.h"
 #include "pkg/net/address.h"
+#include "pkg/net/peer_user.h"
 #include "pkg/rpc/access.h"
 
 namespace kdb::rpc {
 namespace {
 
 obs::Counter& Denials(obs::Registry& metrics, const std::string& reason) {
-  return metrics.AddCounter("kdb_server_denials_total",
-                            "Connections and calls refused for lack of TLS or a role, by reason",
-                            {{"reason", reason}});
+  return metrics.AddCounter(
+      "kdb_server_denials_total",
+      "Connections and calls refused for their TLS, role or Unix user, by reason",
+      {{"reason", reason}});
 }
 
 }  // namespace
 
-Guard::Guard(tls::Policy tls, const Clock& clock, obs::Registry& metrics, obs::Logger logger)
+Guard::Guard(tls::Policy tls, bool own_user_only, const Clock& clock, obs::Registry& metrics,
+             obs::Logger logger)
     : tls_(std::move(tls)),
+      own_user_only_(own_user_only),
       clock_(clock),
       log_(std::move(logger)),
       plain_(Denials(metrics, "plain")),
       handshakes_(Denials(metrics, "handshake")),
-      roles_(Denials(metrics, "role")) {}
+      roles_(Denials(metrics, "role")),
+      users_(Denials(metrics, "user")) {}
+
+absl::Status Guard::AdmitOwnUser(int fd) {
+  const absl::StatusOr<uid_t> user = net::PeerUser(fd);
+  if (absl::IsCancelled(user.status())) return user.status();
+  if (user.ok() && (*user == 0 || *user == ::geteuid())) return absl::OkStatus();
+  const std::string text = fmt::format(
+      "without TLS, this server admits only root and user {} of its machine, but {}. To admit "
+      "others, give it tls-dir, or --tls=off (env KDB_TLS)",
+      ::geteuid(),
+      user.ok() ? fmt::format("the caller is user {}", *user)
+                : std::string(user.status().message()));
+  return Refuse(users_, net::PeerHost(fd),
+                user.ok() ? absl::PermissionDeniedError(text) : absl::UnauthenticatedError(text));
+}
 
 absl::Status Guard::AdmitPlain(int fd) {
+  if (own_user_only_) return AdmitOwnUser(fd);
   if (!tls_.required()) return absl::OkStatus();
   return Refuse(plain_, net::PeerHost(fd), absl::UnauthenticatedError("this port requires TLS"));
 }

@@ -18,10 +18,12 @@ namespace kdb::rpc {
 // Thread-safe.
 class Guard {
  public:
-  // `clock` and `metrics` outlive it.
-  Guard(tls::Policy tls, const Clock& clock, obs::Registry& metrics, obs::Logger logger);
+  // `own_user_only` is as in ServerOptions. `clock` and `metrics` outlive the guard.
+  Guard(tls::Policy tls, bool own_user_only, const Clock& clock, obs::Registry& metrics,
+        obs::Logger logger);
 
-  // For a connection without TLS. Returns UNAUTHENTICATED if TLS is required.
+  // For a connection without TLS. UNAUTHENTICATED: TLS is required, or the caller's user is
+  // unknown. PERMISSION_DENIED: the caller is another Unix user. CANCELLED: the caller has left.
   absl::Status AdmitPlain(int fd);
   absl::Status AdmitStream(net::Service service, net::Socket& socket);
   // `uris` and `name` are those of the caller's certificate. gRPC does not tell its address here.
@@ -30,14 +32,17 @@ class Guard {
   void NoteFailedHandshake(const std::string& host, const absl::Status& why);
 
  private:
+  absl::Status AdmitOwnUser(int fd);
   absl::Status Refuse(obs::Counter& counter, std::string_view peer, absl::Status why);
 
   const tls::Policy tls_;
+  const bool own_user_only_;
   const Clock& clock_;
   obs::LimitedLog log_;
   obs::Counter& plain_;
   obs::Counter& handshakes_;
   obs::Counter& roles_;
+  obs::Counter& users_;
 };
 
 }  // namespace kdb::rpc

@@ -46,6 +46,31 @@ bool HasGroup(const catalog::Catalog& catalog, uint64_t gid) {
 
 absl::Status Cancelled() { return absl::CancelledError("the call to meta was cancelled"); }
 
+// Waits for the steps of a stream, one at a time. Unlike gRPC's blocking streams, it gives each
+// step a time limit, because keepalive takes 15 s to notice a dead server.
+class StreamSteps {
+ public:
+  StreamSteps(grpc::ClientContext& context, std::chrono::milliseconds patience)
+      : context_(context), patience_(patience) {}
+
+  grpc::CompletionQueue& queue() { return queue_; }
+  // Returns whether the step succeeded. It cancels a stream whose step is late.
+  bool Await() {
+    void* tag = nullptr;
+    bool ok = false;
+    const auto until = std::chrono::system_clock::now() + patience_;
+    if (queue_.AsyncNext(&tag, &ok, until) == grpc::CompletionQueue::GOT_EVENT) return ok;
+    context_.TryCancel();
+    queue_.Next(&tag, &ok);
+    return false;
+  }
+
+ private:
+  grpc::ClientContext& context_;
+  const std::chrono::milliseconds patience_;
+  grpc::CompletionQueue queue_;
+};
+
 }  // namespace
 
 std::vector<std::string> MetaServersOf(const catalog::Catalog& catalog) {
@@ -241,6 +266,36 @@ absl::StatusOr<metapb::UsersReply> MetaClient::ListUsers(Timeout timeout) {
 absl::StatusOr<metapb::UsersReply> MetaClient::ChangeUsers(
     const metapb::ChangeUsersRequest& request, Timeout timeout) {
   return Run(&Stub::ChangeUsers, request, timeout);
+}
+
+absl::Status MetaClient::ConfirmUsers(
+    absl::FunctionRef<std::optional<metapb::ConfirmUsersRequest>()> next, Timeout patience) {
+  const std::shared_ptr<const Server> server = connections_.To(Present());
+  CallContext context(calls_, std::chrono::years(1));
+  StreamSteps steps(context, patience);
+  const auto stream = server->stub->AsyncConfirmUsers(&context, &steps.queue(), &steps);
+  metapb::ConfirmUsersReply reply;
+  bool ended = false;
+  while (steps.Await()) {
+    const std::optional<metapb::ConfirmUsersRequest> request = next();
+    ended = !request.has_value();
+    if (ended) break;
+    stream->Write(*request, &steps);
+    if (!steps.Await()) break;
+    stream->Read(&reply, &steps);
+  }
+  if (ended) context.TryCancel();
+  grpc::Status status;
+  stream->Finish(&status, &steps);
+  steps.Await();
+  if (ended) return absl::OkStatus();
+  connections_.Doubt(server->address);
+  if (const std::string hint = LeaderHint(context); !hint.empty()) {
+    Follow(hint);
+  } else if (Present() == server->address) {
+    NextServer();
+  }
+  return status.ok() ? absl::UnavailableError("meta has ended the stream") : FromGrpc(status);
 }
 
 absl::StatusOr<metapb::QueryReply> MetaClient::Query(Timeout timeout) {

@@ -8,9 +8,11 @@
 #include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "pkg/base/mutex.h"
@@ -90,6 +92,11 @@ class MetaClient {
   absl::StatusOr<metapb::UsersReply> ListUsers(Timeout timeout);
   absl::StatusOr<metapb::UsersReply> ChangeUsers(const metapb::ChangeUsersRequest& request,
                                                  Timeout timeout);
+  // Opens one stream of ConfirmUsers, and sends each result of `next`, which may block. It returns
+  // OK when `next` has nothing, and an error when the stream fails or a reply takes longer than
+  // `patience`. The next call then tries the leader, or another server.
+  absl::Status ConfirmUsers(absl::FunctionRef<std::optional<metapb::ConfirmUsersRequest>()> next,
+                            Timeout patience);
   // Any server may answer, and a follower may be behind.
   absl::StatusOr<metapb::QueryReply> Query(Timeout timeout);
   absl::StatusOr<metapb::ReportReply> Report(const metapb::ReportRequest& request, Timeout timeout);

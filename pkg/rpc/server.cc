@@ -21,7 +21,7 @@ constexpr std::chrono::milliseconds kConnectionGrace = std::chrono::minutes(1);
 
 Server::Server(const ServerOptions& options, const ServerEnvironment& env)
     : events_(options.max_connections, env.clock, env.metrics, env.logger),
-      guard_(options.tls, env.clock, env.metrics, env.logger) {}
+      guard_(options.tls, options.own_user_only, env.clock, env.metrics, env.logger) {}
 
 absl::StatusOr<std::unique_ptr<Server>> Server::Start(const ServerOptions& options,
                                                       const ServerEnvironment& env,

@@ -26,6 +26,8 @@ struct ServerOptions {
   // For a connection's first bytes, then for gRPC's handshake or a stream's hello.
   std::chrono::milliseconds preface_timeout{10'000};
   tls::Policy tls = {};
+  // For a port without TLS: it admits only root and this process's user, on this machine.
+  bool own_user_only = false;
 };
 
 // What a server runs on; all of it outlives the server.

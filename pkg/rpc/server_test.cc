@@ -1,6 +1,6 @@
 #include "pkg/rpc/server.h"
 
-#include <gtest/gtest.h>
+#include <gmock/gmock.h>
 
 #include "pkg/net/fixture_test.h"
 #include "proto/shard.grpc.pb.h"
@@ -55,6 +55,29 @@ TEST_F(ServerTest, KeepsNoMoreThanItMay) {
   refused.Connect(server_->port());
   EXPECT_EQ(refused.Read(), "");
   EXPECT_EQ(Refused("too_many"), 1);
+}
+
+TEST_F(ServerTest, AdmitsItsOwnUserAndNoOther) {
+  Start({.address = "127.0.0.1:0", .own_user_only = true});
+  RawSocket own;
+  own.Connect(server_->port());
+  own.Send("PRI");
+  EXPECT_EQ(own.Read(1).size(), 1u);
+
+  if (::geteuid() != 0) GTEST_SKIP() << "only root can give a socket to another user";
+  const auto answer_to_other_user = [this](const std::string& greeting) {
+    const int fd = ::socket(AF_INET, SOCK_STREAM, 0);
+    EXPECT_EQ(::fchown(fd, 4321, 4321), 0);
+    RawSocket other(fd);
+    other.Connect(server_->port());
+    other.Send(greeting);
+    return other.Read();
+  };
+  EXPECT_EQ(answer_to_other_user("PRI"), "");
+  const auto preface = net::Preface::Encode(net::Service::kCommands);
+  EXPECT_THAT(answer_to_other_user({preface.data(), preface.size()}),
+              ::testing::HasSubstr("the caller is user 4321"));
+  EXPECT_EQ(metrics_.AddCounter("kdb_server_denials_total", "", {{"reason", "user"}}).Value(), 2);
 }
 
 }  // namespace

@@ -77,8 +77,14 @@ grpc::ServerUnaryReactor* AdminService::OwnSlots(grpc::CallbackServerContext* co
 }
 
 grpc::ServerUnaryReactor* AdminService::Query(grpc::CallbackServerContext* context,
-                                              const shardpb::QueryRequest*,
+                                              const shardpb::QueryRequest* request,
                                               shardpb::QueryReply* reply) {
+  const bool needs_proof = !request->for_recovery() || address_check().found_original();
+  if (absl::Status s = address_check().status(); needs_proof && !s.ok()) return Answer(context, s);
+  // The catalog has no address for a passive server, so nothing tells that server from its copy.
+  if (needs_proof && !is_member()) {
+    return Answer(context, absl::UnavailableError("this server is passive: ask a group's member"));
+  }
   *reply->mutable_catalog() = catalog_.Get();
   if (reply->catalog().version() == 0) {
     return Answer(context, absl::UnavailableError("this server has not seen a catalog yet"));

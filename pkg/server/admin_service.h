@@ -14,9 +14,10 @@ class AdminService final : public member::MemberAdmin {
  public:
   // All references outlive the service.
   AdminService(const datadir::DataDirectory& directory,
-               member::MemberHost<member::GroupMember>& host, const CatalogCache& catalog,
-               const std::string& version, const obs::Logger& logger, const tls::Policy& tls = {})
-      : MemberAdmin(directory, host, version, logger, tls), catalog_(catalog) {}
+               member::MemberHost<member::GroupMember>& host, const member::AddressCheck& address,
+               const CatalogCache& catalog, const std::string& version, const obs::Logger& logger,
+               const tls::Policy& tls = {})
+      : MemberAdmin(directory, host, address, version, logger, tls), catalog_(catalog) {}
 
   grpc::ServerUnaryReactor* AcceptBirth(grpc::CallbackServerContext*,
                                         const shardpb::AcceptBirthRequest*,

@@ -8,6 +8,7 @@
 #include "pkg/rpc/admin_client.h"
 #include "pkg/rpc/channel.h"
 #include "pkg/testing/disk/memory_file_system.h"
+#include "pkg/testing/manual.h"
 
 namespace kdb::server {
 namespace {
@@ -70,10 +71,18 @@ class AdminServiceTest : public ::testing::Test {
   obs::Registry metrics_;
   member::MemberHost<member::GroupMember> host_{IdleHostParts(*directory_, metrics_)};
   CatalogCache catalog_{fs_, "/catalog", obs::NullLogger()};
-  AdminService service_{*directory_, host_, catalog_, "test", obs::NullLogger()};
+  rpc::AdminClient admin_;
+  testing::ManualExecutor executor_;
+  testing::ManualClock clock_;
+  member::AddressCheck address_check_{{.place = nullptr,
+                                       .on_proven = nullptr,
+                                       .admin = admin_,
+                                       .executor = executor_,
+                                       .clock = clock_,
+                                       .logger = obs::NullLogger()}};
+  AdminService service_{*directory_, host_, address_check_, catalog_, "test", obs::NullLogger()};
   std::unique_ptr<grpc::Server> server_;
   std::string address_;
-  rpc::AdminClient admin_;
 };
 
 TEST_F(AdminServiceTest, CallsForAnotherClusterAreRefused) {

@@ -3,7 +3,9 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
+#include <functional>
 #include <thread>
 #include <utility>
 
@@ -89,13 +91,13 @@ KvServer::KvServer(const KvOptions& options, const member::Environment& env,
       options_(options),
       catalog_(env.fs, datadir::Paths{directory().path()}.catalog(), env.logger,
                ClusterOf(directory().identity())),
-      admin_service_(directory(), host(), catalog_, options.version, env.logger,
+      admin_service_(directory(), host(), address_check(), catalog_, options.version, env.logger,
                      options.listen.tls),
       backup_service_(host(), snapshots(), env.fs, directory()),
       commands_(loop(), env.clock, options.max_in_flight_bytes, env.metrics),
       pubsub_(loop(), env.metrics),
       meta_(std::make_unique<rpc::MetaClient>(
-          rpc::MetaClientOptions{.seeds = MetaServers(), .tls = options.listen.tls},
+          rpc::MetaClientOptions{.seeds = options.meta_seeds, .tls = options.listen.tls},
           Random(SystemSeed()))),
       copies_service_({.directory = directory(),
                        .host = host(),
@@ -124,12 +126,15 @@ absl::Status KvServer::Open() {
       {{net::Service::kCommands, commands}, {net::Service::kPubsub, pubsub}}));
   KDB_RETURN_IF_ERROR(StartIfBorn());
   StartMetaClients();
+  address_check().Start();
   return absl::OkStatus();
 }
 
 KvServer::~KvServer() {
   obs::StopLog log(env().clock, env().logger);
   log.Step("the calls to meta");
+  admin_client().Cancel();
+  address_check().Stop();
   gossip_.Stop();
   meta_->Cancel();
   report_.reset();
@@ -208,9 +213,43 @@ void KvServer::OnMemberStopping() {
   pubsub_.Detach();
 }
 
-// The seeds may have been replaced since they were configured.
-std::vector<std::string> KvServer::MetaServers() const {
-  return rpc::WithLearned(options_.meta_seeds, rpc::MetaServersOf(catalog_.Get()));
+// The cached catalog's address counts. The copy of a group's only member can change the address in
+// its own log, as a copied standalone does, while its catalog is still the original's.
+std::optional<member::AddressCheck::Place> KvServer::FindPlace() {
+  std::optional<member::AddressCheck::Place> place = MemberServer::FindPlace();
+  const std::string uuid = directory().identity().uuid;
+  const auto catalog = std::make_shared<const catalog::Catalog>(catalog_.Get());
+  for (const catalog::Group& group : catalog->groups()) {
+    const auto self = std::ranges::find(group.members(), uuid, &catalog::Member::uuid);
+    if (self == group.members().end()) continue;
+    if (!place) {  // the member is starting, or in quarantine
+      place = member::AddressCheck::Place{.gid = group.gid()};
+      for (const catalog::Member& peer : group.members()) {
+        if (peer.uuid() != uuid) place->peers.push_back(peer.address());
+      }
+    }
+    place->self = {self->id(), uuid, self->address()};
+  }
+  if (place) place->catalog = catalog;
+  return place;
+}
+
+// The seeds may have been replaced since they were configured, so the catalog adds meta servers.
+void KvServer::OnAddressProven() {
+  const catalog::Catalog catalog = catalog_.Get();
+  meta_->Learn(rpc::MetaServersOf(catalog));
+  if (catalog.version() != 0) watcher_->Offer(catalog);
+  FollowCatalog();
+}
+
+// After `kdbctl member update`, only a report brings the new address into the catalog.
+bool KvServer::MayReport(member::GroupMember& member) {
+  const member::GroupView& group = member.replica().group();
+  if (group.IsCopy()) return false;
+  const std::string unproven = address_check().unproven_address();
+  if (address_check().status().ok()) return true;
+  const std::optional<catalog::Member> self = group.Member(member.id());
+  return self && !unproven.empty() && self->address() != unproven;
 }
 
 rpc::GossipHost KvServer::ForGossip() {
@@ -222,13 +261,14 @@ rpc::GossipHost KvServer::ForGossip() {
   };
   return {.knowledge = knowledge,
           .on_catalog = [this](const catalog::Catalog& catalog) { watcher_->Offer(catalog); },
-          .on_fenced_peer = [this] { copies_service_.FollowFencedPeer(); }};
+          .on_fenced_peer = [this] { copies_service_.FollowFencedPeer(); },
+          .on_dialled = std::bind_front(&member::AddressCheck::NoteDialled, &address_check())};
 }
 
 void KvServer::StartMetaClients() {
   report_ = std::make_unique<Periodic>(*reporter_, kReportEvery, [this] { Report(); });
   watcher_ = std::make_unique<rpc::CatalogWatcher>(
-      rpc::CatalogWatcherOptions{.meta_seeds = MetaServers(),
+      rpc::CatalogWatcherOptions{.meta_seeds = options_.meta_seeds,
                                  .kv_seeds = {},
                                  .cluster_id = catalog_.cluster_id(),
                                  .tls = options_.listen.tls,
@@ -250,7 +290,9 @@ void KvServer::FollowCatalog() {
   const catalog::Catalog catalog = catalog_.Get();
   copies_service_.FollowCatalog(catalog);
   if (const auto member = host().Use()) ReplicaOf(*member).FollowCatalog(catalog);
-  mover_.SetCatalog(catalog);
+  // Without a catalog, the mover calls no other group.
+  MutexLock lock(mover_catalog_mu_);
+  if (address_check().status().ok()) mover_.SetCatalog(catalog_.Get());
 }
 
 // Moves and rescues need the report, so it goes out even without weights.
@@ -264,7 +306,7 @@ void KvServer::Weigh(const kv::ShardState& state, bool replaying, metapb::Report
 
 void KvServer::Report() {
   std::shared_ptr<member::GroupMember> member = host().Use();
-  if (member == nullptr || member->replica().group().IsCopy()) return weigher_.StopLeading();
+  if (member == nullptr || !MayReport(*member)) return weigher_.StopLeading();
   KvReplica& replica = ReplicaOf(*member);
   if (!replica.leads()) {
     // The first call after an upgrade reads from the disk, and should not delay a leader's report.

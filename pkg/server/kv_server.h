@@ -3,11 +3,13 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "pkg/base/gated_executor.h"
+#include "pkg/base/mutex.h"
 #include "pkg/base/periodic.h"
 #include "pkg/member/member_server.h"
 #include "pkg/pubsub/broker_server.h"
@@ -61,7 +63,10 @@ class KvServer final : public member::MemberServer {
   void OnMemberStarted() override;
   void OnMemberStopping() override;
 
-  std::vector<std::string> MetaServers() const;
+  std::optional<member::AddressCheck::Place> FindPlace() override;
+  void OnAddressProven() override;
+
+  bool MayReport(member::GroupMember& member);
   rpc::GossipHost ForGossip();
   void StartMetaClients();
   void OnCatalog(const catalog::Catalog& catalog);
@@ -90,6 +95,7 @@ class KvServer final : public member::MemberServer {
   GatedExecutor urgent_reports_{*reporter_};
   CopiesService copies_service_;
   MoverThread mover_;
+  Mutex mover_catalog_mu_;  // the mover gets the newest catalog last
   std::unique_ptr<Periodic> report_;
   std::unique_ptr<rpc::CatalogWatcher> watcher_;
   rpc::GrpcGossip gossip_{ForGossip(), options_.listen.tls, env().logger};

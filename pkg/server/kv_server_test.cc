@@ -20,6 +20,7 @@
 #include "pkg/testing/engine/memory_engine.h"
 #include "pkg/testing/temporary_directory.h"
 #include "pkg/wire/batch.h"
+#include "proto/gossip.grpc.pb.h"
 #include "proto/meta.grpc.pb.h"
 #include "proto/rescue.grpc.pb.h"
 
@@ -146,8 +147,9 @@ class KvServerTest : public ::testing::Test {
     member.set_uuid(admin_.Identify({address_}, kClientPatience)[0]->uuid());
     return admin_.AcceptBirth({address_}, birth, kClientPatience)[0].status();
   }
-  std::shared_ptr<grpc::Channel> Dial() const {
+  std::shared_ptr<grpc::Channel> Dial(const std::string& as = "") const {
     grpc::ChannelArguments arguments;
+    if (!as.empty()) arguments.SetString(GRPC_ARG_DEFAULT_AUTHORITY, as);
     arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
     return grpc::CreateCustomChannel(address_, grpc::InsecureChannelCredentials(), arguments);
   }
@@ -196,6 +198,11 @@ class KvServerTest : public ::testing::Test {
     server_.reset();
     CatalogCache(*fs_, datadir::Paths{dir_ / "kv"}.catalog(), obs::NullLogger()).Update(catalog);
     Start(kNobody);
+  }
+  absl::Status QueryAsProxy() const {
+    grpc::ClientContext context;
+    shardpb::QueryReply reply;
+    return rpc::FromGrpc(shardpb::Admin::NewStub(Dial())->Query(&context, {}, &reply));
   }
   absl::Status OwnSlots() {
     shardpb::OwnSlotsRequest request;
@@ -292,6 +299,36 @@ TEST_F(KvServerTest, AsksTheMetaServersThatItHeardOfBefore) {
   catalog.mutable_meta()->add_members()->set_address(meta.address());
   RestartWithCached(catalog);  // its seeds were replaced
   while (admin_.Query(address_, kClientPatience)->version() != 9) std::this_thread::yield();
+}
+
+TEST_F(KvServerTest, APassiveServerGivesItsCatalogOnlyToARecovery) {
+  RestartWithCached(AbandoningCatalog());
+  EXPECT_THAT(QueryAsProxy().ToString(), HasSubstr("passive"));
+  EXPECT_EQ(admin_.Query(address_, kClientPatience)->version(), 9U);
+}
+
+TEST_F(KvServerTest, UsesItsCatalogOnlyOnceItIsReachedAtItsMembersAddress) {
+  Bear();
+  const std::string registered = address_;
+  catalog::Catalog catalog;
+  catalog.set_cluster_id("c1");
+  catalog.set_version(9);
+  const FakeMeta meta(catalog);
+  catalog.set_version(8);
+  catalog.mutable_meta()->add_members()->set_address(meta.address());
+  while (address_ == registered) RestartWithCached(catalog);
+  while (QueryAsProxy().ToString().find("does not lead to") == std::string::npos) {
+    std::this_thread::yield();
+  }
+  EXPECT_EQ(Status().unproven_address(), registered);
+  EXPECT_EQ(admin_.Query(address_, kClientPatience)->version(), 8U);
+
+  // A load balancer at the registered address forwards this call.
+  grpc::ClientContext context;
+  gossippb::View view;
+  ASSERT_TRUE(gossippb::Gossip::NewStub(Dial(registered))->Ask(&context, {}, &view).ok());
+  while (admin_.Query(address_, kClientPatience)->version() != 9) std::this_thread::yield();
+  EXPECT_EQ(QueryAsProxy(), absl::OkStatus());
 }
 
 TEST_F(KvServerTest, AFencedLeaderServesOnlyItsCopyAndSaysWhy) {

@@ -12,7 +12,9 @@
 #include "pkg/base/random.h"
 #include "pkg/base/status.h"
 #include "pkg/config/addresses.h"
+#include "pkg/datadir/privacy.h"
 #include "pkg/datadir/quarantine.h"
+#include "pkg/env/private_files.h"
 #include "pkg/rocks/read_watch.h"
 
 namespace kdb::process {
@@ -59,6 +61,8 @@ absl::Status Serve(const StorageProgram& program, const config::Settings& settin
                    const LogSettings& log, const TlsSettings& tls) {
   member::ServerOptions& server = program.server;
   if (server.member.data_dir.empty()) return absl::InvalidArgumentError("--data-dir is required");
+  KDB_ASSIGN_OR_RETURN(server.listen.own_user_only, AdmitsOnlyOwnUser(tls, server.listen.address));
+  KeepNewFilesPrivate();
   BlockSignals();
   obs::Logger logger = NewLogger(program.name, log);
   LimitGrpcLog(logger);
@@ -98,6 +102,12 @@ absl::Status Serve(const StorageProgram& program, const config::Settings& settin
                                 .on_fatal = [&](const absl::Status& s) { Die(*logger, s); },
                                 .seed = SystemSeed()};
   KDB_ASSIGN_OR_RETURN(auto running, program.start(env));
+  // Only the start has shown that the directory is this server's.
+  if (const absl::Status closed = datadir::CloseToOtherUsers(server.member.data_dir);
+      !closed.ok()) {
+    logger->warn("other users of this machine may be able to read the data ({}): run chmod o= {}",
+                 std::string(closed.message()), server.member.data_dir);
+  }
   logger->info("serving on {}, metrics on port {}", server.listen.address, running->admin_port());
   WaitForSignal(*logger);
   return absl::OkStatus();

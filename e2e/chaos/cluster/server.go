@@ -98,7 +98,8 @@ func (s *Server) Start() error {
 		argv = append(argv, settings...)
 	}
 	command := s.network.Command(s.Host, argv...)
-	command.Env = append(os.Environ(), s.environment...)
+	// Clients come from other namespaces, without a password. The previous release ignores the variable.
+	command.Env = append(append(os.Environ(), "KDB_PROTECTED_MODE=false"), s.environment...)
 	command.Stdout, command.Stderr = log, log
 	command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if err := command.Start(); err != nil {

@@ -17,6 +17,7 @@
 #include "operator/tasks/objects.h"
 #include "operator/tasks/rollouts.h"
 #include "operator/tasks/tasks.h"
+#include "operator/tasks/users/default_user.h"
 #include "pkg/acl/user.h"
 
 namespace kdb::tasks {
@@ -63,7 +64,7 @@ Outcome FindImportLogin(Scope& scope, const api::Import& spec, resources::Import
   const auto stored = std::find_if(users.begin(), users.end(), [](const catalog::User& each) {
     return each.name() == acl::kDefaultUser;
   });
-  if (stored == users.end()) {
+  if (stored == users.end() || UsesClusterPassword(*stored)) {
     if (scope.cluster.auth) target->password_secret = resources::ConnectionName(scope.cluster);
     target->password_key = api::kPasswordKey;
     return Done();

@@ -12,7 +12,9 @@
 #include "operator/tasks/ready_status.h"
 #include "operator/tasks/tasks.h"
 #include "operator/tasks/users/declared_users.h"
+#include "operator/tasks/users/default_user.h"
 #include "pkg/acl/user.h"
+#include "pkg/rpc/edit_users.h"
 
 namespace kdb::tasks {
 namespace {
@@ -44,7 +46,8 @@ bool IgnoreOpenDefault(bool cluster_has_password, const UsersByName& present,
   const std::string name(acl::kDefaultUser);
   if (!file.rules.contains(name) || !AdmitsWithoutPassword(file.rules.at(name))) return false;
   const auto stored = present.find(name);
-  const bool closed = stored != present.end() && !AdmitsWithoutPassword(stored->second.rules());
+  const bool closed = stored != present.end() && !UsesClusterPassword(stored->second) &&
+                      !AdmitsWithoutPassword(stored->second.rules());
   if (stored != present.end() && stored->second.declared_by() == file.source) {
     if (closed) file.rules[name] = stored->second.rules();
     return closed;
@@ -113,16 +116,33 @@ Outcome OutcomeOfMeta(const absl::Status& status) {
   return Retry("MetaUnavailable", status);
 }
 
+// A declaration is not applied while a proxy may still allow what it has revoked.
+void NoteUnconfirmed(const metapb::UsersReply& users, std::vector<Declaration>* declarations) {
+  for (Declaration& declaration : *declarations) {
+    std::vector<std::string> names;
+    for (const auto& [name, _] : declaration.rules) names.push_back(name);
+    const absl::Status confirmed = rpc::CheckConfirmed(users, names);
+    if (confirmed.ok() || !declaration.outcome.done()) continue;
+    declaration.outcome = Wait("ProxyBehind", std::string(confirmed.message()), OnServers());
+  }
+}
+
 Outcome DeclareUsers(Scope& scope, std::vector<Declaration>* declarations) {
-  const absl::StatusOr<metapb::UsersReply> reply = scope.database.ListUsers();
+  absl::StatusOr<metapb::UsersReply> reply = scope.database.ListUsers();
   if (!reply.ok()) return OutcomeOfMeta(reply.status());
   UsersByName present;
   for (const catalog::User& user : reply->users()) present[user.name()] = user;
   scope.memory.nopass_ignored = IgnoreOpenDefault(scope.cluster.auth, present, declarations);
   const bool knows_objects = scope.store.HasListed(kube::kUser, scope.cluster.ns);
   const auto changes = ChangesOf(present, WantedUsers(present, knows_objects, declarations));
-  if (changes.empty()) return Done();
-  return scope.floor.done() ? OutcomeOfMeta(scope.database.ChangeUsers(changes)) : scope.floor;
+  if (!changes.empty()) {
+    if (!scope.floor.done()) return scope.floor;
+    const absl::Status changed = scope.database.ChangeUsers(changes);
+    reply = changed.ok() ? scope.database.ListUsers() : changed;
+    if (!reply.ok()) return OutcomeOfMeta(reply.status());
+  }
+  NoteUnconfirmed(*reply, declarations);
+  return Done();
 }
 
 Outcome WriteUserStatus(Scope& scope, const Declaration& declaration, const Outcome& outcome) {
@@ -131,6 +151,8 @@ Outcome WriteUserStatus(Scope& scope, const Declaration& declaration, const Outc
     status = {false, outcome.reason, outcome.message};
   } else if (!declaration.secret.empty()) {
     status.message += fmt::format(", and the Secret {} has its password", declaration.secret);
+  } else if (!declaration.ignored.empty()) {
+    status.message += "; " + declaration.ignored;
   }
   return WriteReadyStatus(scope.api, scope.wall_millis, kube::kUser, *declaration.object, status);
 }

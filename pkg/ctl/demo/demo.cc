@@ -20,6 +20,7 @@
 #include "pkg/ctl/terminal.h"
 #include "pkg/env/errno_status.h"
 #include "pkg/env/file_system.h"
+#include "pkg/env/private_files.h"
 #include "pkg/rpc/meta_client.h"
 
 namespace kdb::ctl {
@@ -309,6 +310,7 @@ class Demo {
 
 absl::Status RunDemo(const DemoOptions& options) {
   KDB_ASSIGN_OR_RETURN(std::vector<DemoProcess> processes, DemoLayout(options));
+  KeepNewFilesPrivate();
   return Demo(options, std::move(processes)).Run();
 }
 

@@ -34,6 +34,9 @@ Options:
   --port PORT           Port for Redis clients [6379]
   --bind HOST...        Addresses of that port; *: all [127.0.0.1 ::1] (env KDB_BIND)
   --password-file FILE  File with the password (env KDB_PASSWORD_FILE); or set KDB_PASSWORD
+  --protected-mode yes|no
+                        Without a password, serve only clients on loopback [yes]
+                        (env KDB_PROTECTED_MODE)
   --maxmemory SIZE      Memory to size the caches for [the container's limit]
   --maxmemory-policy POLICY
                         With allkeys-* or volatile-*, each database evicts random keys above
@@ -136,6 +139,14 @@ absl::Status SetFinalizeAfter(std::string_view name, const std::string& value,
   return WithContext(name, config::ParseDelay(value).status());
 }
 
+absl::Status SetProtectedMode(std::string_view name, const std::string& value,
+                              StandaloneOptions* options) {
+  const absl::StatusOr<bool> on = config::ParseBool(value);
+  if (!on.ok()) return absl::InvalidArgumentError(fmt::format("{} must be yes or no", name));
+  options->protected_mode = *on;
+  return absl::OkStatus();
+}
+
 constexpr uint32_t kHighestInternalPort = 65'400;  // the others follow it
 
 // The options that take one value. False: this is none of them.
@@ -153,6 +164,8 @@ absl::StatusOr<bool> ApplyValue(const std::string& name, const std::string& valu
   } else if (name == "password-file") {
     if (value.empty()) return absl::InvalidArgumentError("--password-file needs a file");
     o->password_file = value;
+  } else if (name == "protected-mode") {
+    KDB_RETURN_IF_ERROR(SetProtectedMode("--protected-mode", value, o));
   } else if (name == "maxmemory") {
     KDB_ASSIGN_OR_RETURN(o->max_memory, ParseMaxMemory(value));
   } else if (name == "maxmemory-policy") {
@@ -268,6 +281,9 @@ absl::Status ApplyDirectives(std::vector<Directive> directives, StandaloneOption
 absl::Status ApplyVariables(const Variables& variables, StandaloneOptions* options) {
   if (const std::string bind = VariableOf(variables, "KDB_BIND"); !bind.empty()) {
     KDB_RETURN_IF_ERROR(SetBind({bind}, options));
+  }
+  if (const std::string on = VariableOf(variables, "KDB_PROTECTED_MODE"); !on.empty()) {
+    KDB_RETURN_IF_ERROR(SetProtectedMode("KDB_PROTECTED_MODE", on, options));
   }
   if (const std::string port = VariableOf(variables, "KDB_INTERNAL_PORT"); !port.empty()) {
     KDB_ASSIGN_OR_RETURN(options->internal_port,

@@ -37,6 +37,7 @@ struct StandaloneOptions {
   // Hosts for the clients' port. "*" is every address; a host after "-" is skipped if this machine
   // does not have it.
   std::vector<std::string> bind = {"127.0.0.1", "-::1"};
+  bool protected_mode = true;  // as the proxy's setting
   uint16_t internal_port = 0;  // the preferred base of InternalPorts; 0: none
   std::string password;        // of --requirepass
   std::string password_file;

@@ -26,6 +26,15 @@ TEST(StandaloneArguments, ListenOnLoopbackUnlessAsked) {
               ElementsAre("10.0.0.1", "-::1", "a"));
 }
 
+TEST(StandaloneArguments, KeepProtectedModeUnlessAsked) {
+  const Variables image = {{"KDB_PROTECTED_MODE", "false"}};
+  EXPECT_TRUE(ParseWithDir({"--bind", "*"})->protected_mode);
+  EXPECT_FALSE(ParseWithDir({"--protected-mode", "no"})->protected_mode);
+  EXPECT_FALSE(ParseWithDir({}, image)->protected_mode);
+  EXPECT_TRUE(ParseWithDir({"--protected-mode", "yes"}, image)->protected_mode);
+  EXPECT_THAT(ParseWithDir({"--protected-mode", "x"}).status().ToString(), HasSubstr("yes or no"));
+}
+
 TEST(StandaloneArguments, AcceptDataLossOnlyWhenAsked) {
   EXPECT_FALSE(ParseWithDir({})->accept_data_loss);
   EXPECT_TRUE(ParseWithDir({"--accept-data-loss", "--port", "7000"})->accept_data_loss);

@@ -100,7 +100,8 @@ absl::Status JudgeProxy(std::string_view command, const absl::StatusOr<client::A
   if (reply->is_null() || reply->text == "OK") return absl::OkStatus();
   const std::string error = Printable(reply->text);
   const bool denied = error.starts_with("NOAUTH") || error.starts_with("NOPERM") ||
-                      error.starts_with("WRONGPASS") || error.starts_with("ERR AUTH");
+                      error.starts_with("WRONGPASS") || error.starts_with("ERR AUTH") ||
+                      error.starts_with("DENIED");
   return denied ? absl::PermissionDeniedError(error) : absl::FailedPreconditionError(error);
 }
 

@@ -14,6 +14,7 @@
 #include "pkg/base/status.h"
 #include "pkg/ctl/printable.h"
 #include "pkg/ctl/standalone/plan.h"
+#include "pkg/env/private_files.h"
 #include "pkg/shard/feature_versions.h"
 
 namespace kdb::ctl {
@@ -268,6 +269,16 @@ absl::StatusOr<std::vector<std::string>> StandaloneDir::UnreadSnapshots() const 
     return !name.ends_with(".rdb") && !name.ends_with("summary.dfs");  // the latter is Dragonfly's
   });
   return names;
+}
+
+absl::Status StandaloneDir::CloseLeftovers() const {
+  KDB_ASSIGN_OR_RETURN(const std::vector<std::string> names, fs_->List(dir_));
+  absl::Status status;
+  for (const std::string& name : names) {
+    if (name != "import.log" && !name.starts_with("unfinished-")) continue;
+    status.Update(MakePrivate(dir_ + "/" + name));
+  }
+  return status;
 }
 
 absl::Status StandaloneDir::AbandonImport() {

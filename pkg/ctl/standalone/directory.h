@@ -61,6 +61,8 @@ class StandaloneDir {
   const std::string& dump() const { return dump_; }
   // Returns the names of files that look like snapshots, but that this start does not import.
   absl::StatusOr<std::vector<std::string>> UnreadSnapshots() const;
+  // Applies MakePrivate to the files that no server will close: import.log and unfinished-N.
+  absl::Status CloseLeftovers() const;
   // Deletes what a failed import has written. Call it after the servers have ended.
   absl::Status AbandonImport();
   // Call it before the proxy starts for clients, and again when an upgrade is finalized.

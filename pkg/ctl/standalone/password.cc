@@ -5,12 +5,15 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <string_view>
 #include <utility>
 
+#include "pkg/acl/default_user.h"
 #include "pkg/acl/user.h"
 #include "pkg/base/damage.h"
+#include "pkg/base/password_lines.h"
 #include "pkg/base/status.h"
 #include "pkg/base/text.h"
 #include "pkg/ctl/printable.h"
@@ -29,29 +32,23 @@ struct PasswordSource {
   bool is_file = false;
 };
 
-absl::StatusOr<std::vector<std::string>> PasswordsOf(const PasswordSource& source) {
+absl::StatusOr<PasswordLines> PasswordsOf(const PasswordSource& source) {
   std::string content = source.value;
   if (source.is_file) {
     KDB_ASSIGN_OR_RETURN(content, ReadSmallFile(source.value, kMaxPasswordFileKib));
   }
-  KDB_ASSIGN_OR_RETURN(const std::string_view text, TextOf(content));
-  std::vector<std::string> passwords;
-  for (const std::string_view line : LinesOf(text)) {
-    if (!Trim(line).empty()) passwords.emplace_back(line);
-  }
-  if (passwords.empty()) {
-    return absl::InvalidArgumentError("it has no password; put one in, or remove the setting");
-  }
-  if (passwords.size() > 1 && !source.is_file) {
+  const auto has_text = [](std::string_view line) { return !Trim(line).empty(); };
+  if (!source.is_file && std::ranges::count_if(LinesOf(content), has_text) > 1) {
     return absl::InvalidArgumentError("it has several lines; use a password without a line break");
   }
-  return passwords;
+  return ParsePasswordLines(content);
 }
 
 }  // namespace
 
 absl::StatusOr<std::vector<std::string>> ChoosePasswords(const StandaloneOptions& options,
-                                                         const Variables& variables) {
+                                                         const Variables& variables,
+                                                         std::vector<std::string>* warnings) {
   const PasswordSource sources[] = {
       {"--requirepass", options.password, false},
       {"--password-file", options.password_file, true},
@@ -61,18 +58,17 @@ absl::StatusOr<std::vector<std::string>> ChoosePasswords(const StandaloneOptions
   std::string chosen_from;
   for (const PasswordSource& source : sources) {
     if (source.value.empty()) continue;
-    absl::StatusOr<std::vector<std::string>> passwords = PasswordsOf(source);
-    if (!passwords.ok()) {
-      // A value without a slash may be a password in the wrong setting.
-      const bool show = source.is_file && source.value.find('/') != std::string::npos;
-      return WithContext(show ? source.name + " " + Printable(source.value) : source.name,
-                         passwords.status());
-    }
-    if (!chosen.empty() && chosen != *passwords) {
+    // A value without a slash may be a password in the wrong setting.
+    const bool show = source.is_file && source.value.find('/') != std::string::npos;
+    const std::string name = show ? source.name + " " + Printable(source.value) : source.name;
+    absl::StatusOr<PasswordLines> lines = PasswordsOf(source);
+    if (!lines.ok()) return WithContext(name, lines.status());
+    if (!lines->ignored.empty()) warnings->push_back(name + ": " + lines->ignored);
+    if (!chosen.empty() && chosen != lines->passwords) {
       return absl::InvalidArgumentError(fmt::format(
           "{} and {} give different passwords: remove one of them", chosen_from, source.name));
     }
-    chosen = *std::move(passwords);
+    chosen = std::move(lines->passwords);
     chosen_from = source.name;
   }
   return chosen;
@@ -104,6 +100,9 @@ absl::StatusOr<std::string> CheckDefaultUser(const metapb::UsersReply& users, bo
   if (stored == nullptr) return std::string();
   KDB_ASSIGN_OR_RETURN(const acl::User user,
                        acl::User::Parse(stored->rules(), acl::Source::kStored));
+  if (user.enabled() && acl::UsesPasswordFile(stored->name(), user, /*declared=*/false)) {
+    return std::string();
+  }
   const std::string cure = fmt::format("kdbctl --meta {} user delete default", meta_address);
   const bool open = user.enabled() && user.nopass();
   if (open && has_password) {

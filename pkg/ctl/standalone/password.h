@@ -11,9 +11,11 @@
 namespace kdb::ctl {
 
 // The passwords of --requirepass, --password-file, KDB_PASSWORD and KDB_PASSWORD_FILE. A file may
-// have several, one a line. INVALID_ARGUMENT: a file has none, or two sources differ.
+// have several, one a line; `warnings` gets its ignored lines. INVALID_ARGUMENT: a file has no
+// password, or two sources differ.
 absl::StatusOr<std::vector<std::string>> ChoosePasswords(const StandaloneOptions& options,
-                                                         const Variables& variables);
+                                                         const Variables& variables,
+                                                         std::vector<std::string>* warnings);
 
 // Returns the name of a variable from which other images take their password, or nothing.
 std::string UnreadPasswordVariable(const Variables& variables);

@@ -11,20 +11,34 @@ using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using ::testing::Not;
 
+absl::StatusOr<std::vector<std::string>> ChosenPasswords(const StandaloneOptions& options,
+                                                         const Variables& variables) {
+  std::vector<std::string> warnings;
+  return ChoosePasswords(options, variables, &warnings);
+}
+
 // SharePasswords makes the file, in memory.
 absl::StatusOr<std::vector<std::string>> PasswordsOfFile(const std::string& content) {
-  return ChoosePasswords({}, {{"KDB_PASSWORD_FILE", *SharePasswords({content})}});
+  return ChosenPasswords({}, {{"KDB_PASSWORD_FILE", *SharePasswords({content})}});
 }
 
 TEST(StandalonePassword, IsReadAsPeopleSaveIt) {
   EXPECT_THAT(*PasswordsOfFile("\xEF\xBB\xBFone\r\n\r\ntwo\r"), ElementsAre("one", "two"));
-  EXPECT_THAT(*ChoosePasswords({}, {{"KDB_PASSWORD", "one\r"}}), ElementsAre("one"));
-  EXPECT_THAT(*ChoosePasswords({}, {{"KDB_PASSWORD", ""}}), IsEmpty());
+  EXPECT_THAT(*ChosenPasswords({}, {{"KDB_PASSWORD", "one\r"}}), ElementsAre("one"));
+  EXPECT_THAT(*ChosenPasswords({}, {{"KDB_PASSWORD", ""}}), IsEmpty());
+}
+
+TEST(StandalonePassword, IsNotAComment) {
+  const Variables variables{{"KDB_PASSWORD_FILE", *SharePasswords({"# note", "one"})}};
+  std::vector<std::string> warnings;
+  EXPECT_THAT(*ChoosePasswords({}, variables, &warnings), ElementsAre("one"));
+  EXPECT_THAT(warnings, ElementsAre(HasSubstr("comments are ignored (line 1)")));
+  EXPECT_THAT(*ChosenPasswords({}, {{"KDB_PASSWORD", "#one"}}), ElementsAre("#one"));
 }
 
 TEST(StandalonePassword, IsNeverDroppedForABadSource) {
   const auto refusal = [](const Variables& variables) {
-    return ChoosePasswords({}, variables).status().ToString();
+    return ChosenPasswords({}, variables).status().ToString();
   };
   EXPECT_THAT(PasswordsOfFile(" \r").status().ToString(), HasSubstr("has no password"));
   EXPECT_THAT(refusal({{"KDB_PASSWORD_FILE", "/"}}), HasSubstr("Is a directory"));
@@ -37,8 +51,8 @@ TEST(StandalonePassword, IsNeverDroppedForABadSource) {
 TEST(StandalonePassword, MustBeTheSameInAllSources) {
   StandaloneOptions options;
   options.password = "one";
-  EXPECT_THAT(*ChoosePasswords(options, {{"KDB_PASSWORD", "one"}}), ElementsAre("one"));
-  EXPECT_THAT(ChoosePasswords(options, {{"KDB_PASSWORD", "two"}}).status().ToString(),
+  EXPECT_THAT(*ChosenPasswords(options, {{"KDB_PASSWORD", "one"}}), ElementsAre("one"));
+  EXPECT_THAT(ChosenPasswords(options, {{"KDB_PASSWORD", "two"}}).status().ToString(),
               HasSubstr("--requirepass and KDB_PASSWORD give different passwords"));
 }
 
@@ -64,7 +78,11 @@ TEST(StandalonePassword, IsNotOverriddenInSilence) {
   user->set_name("default");
   user->set_rules("off");
   EXPECT_THAT(*CheckDefaultUser(users, true, "m:1"), HasSubstr("is ignored"));
-  user->set_rules("on nopass");
+  for (const char* uses_file : {"on nopass", "on password-file"}) {
+    user->set_rules(uses_file);
+    EXPECT_EQ(*CheckDefaultUser(users, true, "m:1"), "");
+  }
+  user->set_rules("on nopass no-password-file");
   EXPECT_THAT(*CheckDefaultUser(users, false, "m:1"), HasSubstr("no password"));
   EXPECT_TRUE(absl::IsFailedPrecondition(CheckDefaultUser(users, true, "m:1").status()));
 }

@@ -42,6 +42,7 @@ ChildSpec StandaloneChild(const StandalonePlan& plan, const std::string& name, i
   Variables variables = plan.variables;
   variables.erase("KDB_PASSWORD");
   variables.erase("KDB_DISABLE_COMMANDS");  // only the clients' proxy gets the list, as a flag
+  variables.erase("KDB_PROTECTED_MODE");    // an argument may have overridden it
   if (memory != 0) variables["KDB_MEMORY_LIMIT"] = std::to_string(memory);
   spec.environment.emplace();
   for (const auto& [key, value] : variables) {
@@ -156,6 +157,7 @@ ChildSpec StandalonePlan::Proxy(const std::string& cluster_id) const {
     defaults.push_back(fmt::format("--max-output={}", output));
     defaults.push_back(fmt::format("--max-output-total={}", output));
   }
+  if (!options.protected_mode) defaults.emplace_back("--protected-mode=false");
   return StandaloneChild(*this, "kdb-proxy", /*stop_rank=*/0, memory.proxy, fixed,
                          WithOverrides(defaults, options.proxy_flags));
 }
@@ -172,20 +174,21 @@ ChildSpec StandalonePlan::SetupProxy(const std::string& cluster_id) const {
   return proxy;
 }
 
-ChildSpec StandalonePlan::ImportProxy(const std::string& cluster_id) const {
+ChildSpec StandalonePlan::ImportProxy(const std::string& cluster_id,
+                                      const std::string& secret_path) const {
   StandalonePlan plan = *this;
-  plan.password_path.clear();
+  plan.password_path = secret_path;
   return plan.SetupProxy(cluster_id);
 }
 
-ChildSpec StandalonePlan::Import(const std::string& dump) const {
+ChildSpec StandalonePlan::Import(const std::string& dump, const std::string& password) const {
   ChildSpec spec;
   spec.name = "kdb-backup";
   spec.log_path = options.dir + "/import.log";
   spec.orphan_signal = SIGKILL;
   spec.argv = {options.binaries + "/" + spec.name, "import", "--to=" + ports.kv_api(), "--", dump};
-  // Its own variables would make it log in, or use TLS.
-  spec.environment.emplace();
+  // The standalone's own variables would make it log in as another user, or use TLS.
+  spec.environment = std::vector{"KDB_PASSWORD=" + password};
   for (const auto& [key, value] : variables) {
     if (!key.starts_with("KDB_")) spec.environment->push_back(fmt::format("{}={}", key, value));
   }

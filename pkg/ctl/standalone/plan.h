@@ -65,8 +65,9 @@ struct StandalonePlan {
   // Serves only the supervisor, on the KV API's port, and disables no command.
   ChildSpec SetupProxy(const std::string& cluster_id) const;
   // A proxy for Import alone. It has the limits of the real one, but no port for clients.
-  ChildSpec ImportProxy(const std::string& cluster_id) const;
-  ChildSpec Import(const std::string& dump) const;
+  // The file at `secret_path` has the password that Import gets.
+  ChildSpec ImportProxy(const std::string& cluster_id, const std::string& secret_path) const;
+  ChildSpec Import(const std::string& dump, const std::string& password) const;
 };
 
 }  // namespace kdb::ctl

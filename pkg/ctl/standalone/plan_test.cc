@@ -38,7 +38,7 @@ TEST(StandalonePlan, DisablesCommandsOnlyForClients) {
   plan.options.disabled_commands = {"config", "restore"};
   EXPECT_THAT(plan.Proxy("id").argv, Contains("--disable-commands=config,restore"));
   EXPECT_THAT(plan.SetupProxy("id").argv, Not(Contains(HasSubstr("disable"))));
-  EXPECT_THAT(plan.ImportProxy("id").argv, Not(Contains(HasSubstr("disable"))));
+  EXPECT_THAT(plan.ImportProxy("id", "secret").argv, Not(Contains(HasSubstr("disable"))));
   plan.variables = {{"KDB_DISABLE_COMMANDS", "config"}};
   EXPECT_THAT(*plan.SetupProxy("id").environment, ElementsAre());
 }
@@ -57,14 +57,25 @@ TEST(StandalonePlan, ImportsThroughAProxyThatClientsDoNotReach) {
   plan.password_path = "password";
   plan.options.proxy_flags = {"--client-tls-dir=tls", "--max-bulk=32MiB"};
   plan.variables = {{"KDB_USER", "app"}, {"TZ", "UTC"}};
-  const std::vector<std::string> argv = plan.ImportProxy("id").argv;
+  const std::vector<std::string> argv = plan.ImportProxy("id", "secret").argv;
   EXPECT_THAT(argv, Contains("--listen=127.0.0.1:12610"));
   EXPECT_THAT(argv, Contains("--max-bulk=32MiB"));
   EXPECT_THAT(argv, Not(Contains(HasSubstr("tls"))));
   EXPECT_THAT(argv, Not(Contains(HasSubstr("kv-listen"))));
-  EXPECT_THAT(argv, Not(Contains(HasSubstr("password"))));
-  EXPECT_THAT(plan.Import("dump.rdb").argv, Contains("--to=127.0.0.1:12610"));
-  EXPECT_THAT(*plan.Import("dump.rdb").environment, ElementsAre("TZ=UTC"));
+  EXPECT_THAT(argv, Contains("--password-file=secret"));
+  const ChildSpec import = plan.Import("dump.rdb", "k3x9");
+  EXPECT_THAT(import.argv, Contains("--to=127.0.0.1:12610"));
+  EXPECT_THAT(import.argv, Not(Contains(HasSubstr("k3x9"))));
+  EXPECT_THAT(*import.environment, ElementsAre("KDB_PASSWORD=k3x9", "TZ=UTC"));
+}
+
+TEST(StandalonePlan, OnlyTheOptionTurnsProtectedModeOff) {
+  StandalonePlan plan;
+  plan.variables = {{"KDB_PROTECTED_MODE", "false"}};
+  EXPECT_THAT(plan.Proxy("id").argv, Not(Contains(HasSubstr("protected"))));
+  EXPECT_THAT(*plan.Proxy("id").environment, ElementsAre());
+  plan.options.protected_mode = false;
+  EXPECT_THAT(plan.Proxy("id").argv, Contains("--protected-mode=false"));
 }
 
 TEST(StandalonePlan, LetsTheProxyTakeTheReplyOfAnyWrite) {

@@ -37,7 +37,6 @@ constexpr RedisSettings kNeedlessSettings[] = {
      "shutdown-*",
      "every write is on disk before its reply"},
     {"maxmemory-* lfu-*", "a cache evicts random keys, and data may be larger than memory"},
-    {"protected-mode", "--bind and the password decide which clients get in"},
     {"daemonize supervised pidfile logfile log-* syslog-* always-show-logo set-proc-title "
      "proc-title-template crash-* hide-user-data-from-log",
      "it runs in the foreground and logs to standard output"},
@@ -58,7 +57,7 @@ constexpr RedisSettings kNeedlessSettings[] = {
 
 constexpr char kSuggestedSettings[] =
     "dir port bind password-file maxmemory maxmemory-policy database-limit disable-commands "
-    "log-level internal-port "
+    "log-level internal-port protected-mode "
     "binaries accept-data-loss kv-flag proxy-flag requirepass maxclients notify-keyspace-events "
     "finalize-after dbfilename include appendonly save help version";
 

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "pkg/base/host_port.h"
+#include "pkg/base/random.h"
 #include "pkg/base/status.h"
 #include "pkg/base/text.h"
 #include "pkg/ctl/demo/probe.h"
@@ -30,6 +31,7 @@
 #include "pkg/ctl/standalone/plan.h"
 #include "pkg/ctl/terminal.h"
 #include "pkg/env/errno_status.h"
+#include "pkg/env/private_files.h"
 #include "pkg/obs/admin_http.h"
 #include "pkg/obs/log.h"
 #include "pkg/shard/feature_versions.h"
@@ -82,7 +84,8 @@ class Standalone {
 
   // Does everything that can be refused, before a server starts.
   absl::Status Prepare() {
-    KDB_ASSIGN_OR_RETURN(passwords_, ChoosePasswords(plan_.options, plan_.variables));
+    KDB_ASSIGN_OR_RETURN(passwords_,
+                         ChoosePasswords(plan_.options, plan_.variables, &plan_.options.warnings));
     KDB_ASSIGN_OR_RETURN(plan_.memory, ShareMemory(memory_limit_, plan_.options.max_memory));
     for (const char* name : kStandaloneServers) KDB_RETURN_IF_ERROR(CheckProgram(name));
     const Time deadline = Now() + kPredecessorGrace;
@@ -164,6 +167,10 @@ class Standalone {
             Printable(options.dir + "/" + name), Printable(options.redis_files.dump));
       }
     }
+    if (const absl::Status closed = dir_->CloseLeftovers(); !closed.ok()) {
+      logger_->warn("other users of this machine may be able to read old data: {}",
+                    std::string(closed.message()));
+    }
     for (const std::string& note : options.notes) logger_->info("{}", note);
     for (const std::string& warning : options.warnings) logger_->warn("{}", warning);
     if (plan_.memory.max_value != 0) {
@@ -197,9 +204,12 @@ class Standalone {
   absl::Status RunImport() {
     Formation formation(plan_.ports, [this](auto step) { return Retry(step); });
     KDB_RETURN_IF_ERROR(formation.Found());
-    supervisor_->Add({plan_.ImportProxy(formation.cluster_id())});
+    // This password reaches only the two processes, so other users of the machine cannot log in.
+    const std::string password = fmt::format("{:016x}{:016x}", SystemSeed(), SystemSeed());
+    KDB_ASSIGN_OR_RETURN(const std::string password_path, SharePasswords({password}));
+    supervisor_->Add({plan_.ImportProxy(formation.cluster_id(), password_path)});
     KDB_RETURN_IF_ERROR(Retry([this] { return ProbeHttp(plan_.ports.proxy_admin(), "/readyz"); }));
-    const ChildSpec import = plan_.Import(dir_->dump());
+    const ChildSpec import = plan_.Import(dir_->dump(), password);
     KDB_RETURN_IF_ERROR(WriteFileDurably(*fs_, import.log_path, ""));
     supervisor_->Add({import});
     KDB_RETURN_IF_ERROR(Retry([&] {
@@ -269,9 +279,11 @@ class Standalone {
                          CheckDefaultUser(users, !passwords_.empty(), plan_.ports.meta()));
     KDB_RETURN_IF_ERROR(ApplyLimits(formation, plan_.options, *dir_, logger_));
     supervisor_->Add({plan_.Proxy(formation.cluster_id())});
+    // Protected mode would refuse the supervisor at any other address.
+    const auto loopback = std::ranges::find_if(plan_.listen, IsLoopback);
     const StandaloneHealth::Target target = {
         .ports = plan_.ports,
-        .address = plan_.listen.front(),
+        .address = loopback == plan_.listen.end() ? plan_.listen.front() : *loopback,
         .password = passwords_.empty() ? "" : passwords_.front(),
         .may_write = !plan_.options.HasProxyFlag("--client-tls")};
     if (plan_.options.key_events && !MustPresetKeyEvents())
@@ -287,7 +299,11 @@ class Standalone {
     if (!redefined.empty()) {
       logger_->warn("{}", redefined);
     } else if (!HasPassword()) {
-      logger_->warn("{}", NoPasswordWarning(plan_.variables, IsLocal()));
+      const bool guarded =
+          plan_.options.protected_mode && !plan_.options.HasProxyFlag("--protected-mode");
+      logger_->warn(
+          "{}{}", NoPasswordWarning(plan_.variables, IsLocal() || guarded),
+          guarded && !IsLocal() ? ". Until then, protected mode refuses other machines" : "");
     }
     // Testcontainers and scripts wait for the line of Redis, some of them with its star.
     logger_->info("* Ready to accept connections on {}, after {} ms", fmt::join(plan_.listen, " "),
@@ -387,6 +403,7 @@ class Standalone {
 }  // namespace
 
 absl::Status RunStandalone(const StandaloneOptions& options, const StandaloneHost& host) {
+  KeepNewFilesPrivate();
   return Standalone(options, host).Run();
 }
 

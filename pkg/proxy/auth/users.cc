@@ -2,8 +2,8 @@
 
 #include <utility>
 
+#include "pkg/acl/default_user.h"
 #include "pkg/acl/disabled_commands.h"
-#include "pkg/base/check.h"
 
 namespace kdb::proxy {
 namespace {
@@ -11,7 +11,7 @@ namespace {
 catalog::User BuiltInUser() {
   catalog::User user;
   user.set_name(acl::kDefaultUser);
-  user.set_rules("on ~* &* +@all");
+  user.set_rules(acl::BuiltInDefault().Text());
   return user;
 }
 
@@ -38,6 +38,9 @@ AccountPtr Users::NewAccount(const catalog::User& stored) const {
   }
   if (user.ok()) {
     account->user = *std::move(user);
+    account->uses_file =
+        acl::UsesPasswordFile(stored.name(), account->defined, !stored.declared_by().empty());
+    if (stored.name() == acl::kDefaultUser) WarnOfDefault(*account);
   } else {
     logger_->error("user {} is disabled on this proxy, which cannot parse the user's rules: {}",
                    stored.name(), std::string(user.status().message()));
@@ -47,6 +50,20 @@ AccountPtr Users::NewAccount(const catalog::User& stored) const {
         std::make_shared<const std::string>(stored.name() + " " + account->user.PermissionsText());
   }
   return account;
+}
+
+void Users::WarnOfDefault(const Account& account) const {
+  if (!passwords_.required() || !account.user.enabled()) return;
+  if (!account.uses_file) {
+    logger_->warn(
+        "password-file is ignored, because the user default was given {}; to use the file again, "
+        "remove that user's declaration, or run kdbctl user delete default",
+        account.user.nopass() ? "nopass, which admits anyone" : "passwords of its own");
+  } else if (account.user.nopass()) {
+    logger_->warn(
+        "the user default needs a password of password-file, because its stored nopass may date "
+        "from a time without that file; to admit anyone, remove the setting");
+  }
 }
 
 void Users::Set(const List& users, uint64_t catalog_version) {
@@ -83,21 +100,19 @@ std::vector<AccountPtr> Users::All() const {
 }
 
 acl::User Users::Definition(const Account& account) const {
-  if (!account.built_in()) return account.defined;
-  std::string rules = account.defined.Text() + (passwords_.required() ? "" : " nopass");
-  for (const std::string& hash : passwords_.Hashes()) rules += " #" + hash;
-  absl::StatusOr<acl::User> user = acl::User::Parse(rules, acl::Source::kStored);
-  KDB_CHECK(user.ok());
-  return *std::move(user);
+  if (account.uses_file) return acl::WithPasswords(account.defined, FileHashes());
+  acl::User user = account.defined;
+  user.Mark(acl::FileMark::kNone);  // Redis has no such rule
+  return user;
 }
 
 bool Users::Accepts(const Account& account, std::string_view password) const {
-  if (account.built_in()) return !passwords_.required() || passwords_.Accepts(password);
-  return account.user.Accepts(acl::HashPassword(password));
+  if (!account.uses_file) return account.user.Accepts(acl::HashPassword(password));
+  return account.user.enabled() && (!passwords_.required() || passwords_.Accepts(password));
 }
 
 bool Users::HasNoPassword(const Account& account) const {
-  return account.built_in() ? !passwords_.required() : account.user.nopass();
+  return account.uses_file ? !passwords_.required() : account.user.nopass();
 }
 
 bool Users::Admit(Login& login) const {

@@ -27,8 +27,9 @@ struct Account {
   uint64_t created = 0;
   // wire::Op::user for its scripts. Null: the user has all rights, and nothing needs a check.
   std::shared_ptr<const std::string> restrictions;
+  bool uses_file = false;  // the password file has its passwords, whatever `user` says
 
-  // It is "default", which nobody has redefined: the password file has its passwords.
+  // It is "default", which nobody has redefined.
   bool built_in() const { return created == 0; }
 };
 // Connections on all threads share it.
@@ -66,7 +67,8 @@ class Users {
   std::vector<AccountPtr> All() const;
   // The user with its passwords, also if they are in the password file.
   acl::User Definition(const Account& account) const;
-  acl::User BuiltInDefinition() const { return Definition(*built_in_); }
+  // Returns the hashes of the password file's passwords. Empty: this proxy has no file.
+  std::vector<std::string> FileHashes() const { return passwords_.Hashes(); }
 
   bool Accepts(const Account& account, std::string_view password) const;
   bool HasNoPassword(const Account& account) const;
@@ -81,6 +83,8 @@ class Users {
   using Table = std::map<std::string, AccountPtr, std::less<>>;
 
   AccountPtr NewAccount(const catalog::User& stored) const;
+  // Logs it if a redefined "default" and this proxy's password file disagree.
+  void WarnOfDefault(const Account& account) const;
 
   const Passwords& passwords_;
   const obs::Logger logger_;

@@ -9,10 +9,12 @@
 #include <utility>
 #include <vector>
 
+#include "pkg/acl/default_user.h"
 #include "pkg/proxy/commands/local_command.h"
 #include "pkg/redis/command_info.h"
 #include "pkg/redis/exec_conditions.h"
 #include "pkg/redis/parse.h"
+#include "pkg/shard/feature_versions.h"
 
 namespace kdb::proxy {
 namespace {
@@ -26,16 +28,18 @@ void ReplyStrings(const Strings& strings, resp::ReplyWriter& reply) {
   for (const auto& text : strings) reply.Bulk(text);
 }
 
-// This proxy has the new users before the client has the reply, which `success` makes.
-void EditUsers(LocalCall& call, rpc::UsersEdit edit, std::function<std::string()> success) {
+// `edit` changes the users of these `names`. Meta has waited for the proxies, and this one has the
+// new users, before the client has the reply, which `success` makes.
+void EditUsers(LocalCall& call, std::vector<std::string> names, rpc::UsersEdit edit,
+               std::function<std::string()> success) {
   call.proxy.catalog.EditUsers(
-      std::move(edit), [&users = call.proxy.users, success = std::move(success),
-                        done = call.Later()](absl::StatusOr<metapb::UsersReply> reply) mutable {
-        if (reply.ok()) {
-          users.Set(reply->users(), reply->catalog_version());
-          return done(success());
-        }
-        done(resp::ErrorReply("ERR " + std::string(reply.status().message())));
+      std::move(edit),
+      [&users = call.proxy.users, names = std::move(names), success = std::move(success),
+       done = call.Later()](absl::StatusOr<metapb::UsersReply> reply) mutable {
+        if (reply.ok()) users.Set(reply->users(), reply->catalog_version());
+        const absl::Status status =
+            reply.ok() ? rpc::CheckConfirmed(*reply, names) : reply.status();
+        done(status.ok() ? success() : resp::ErrorReply("ERR " + std::string(status.message())));
       });
 }
 
@@ -43,20 +47,19 @@ void AclSetUser(LocalCall& call) {
   if (const absl::Status named = acl::CheckUserName(call.args[2]); !named.ok()) {
     return call.reply.Error("ERR " + std::string(named.message()));
   }
-  const acl::User first =
-      call.args[2] == acl::kDefaultUser ? call.proxy.users.BuiltInDefinition() : acl::User();
-  auto edit = [first, args = std::vector<std::string>(call.args.begin() + 2, call.args.end())](
+  auto edit = [file = call.proxy.users.FileHashes(),
+               args = std::vector<std::string>(call.args.begin() + 2, call.args.end())](
                   const metapb::UsersReply& now) -> absl::StatusOr<rpc::UserChanges> {
     const catalog::User* stored = rpc::FindUser(now, args[0]);
-    absl::StatusOr<acl::User> user =
-        stored == nullptr ? first : acl::User::Parse(stored->rules(), acl::Source::kStored);
-    if (!user.ok()) return user.status();
     const std::vector<std::string_view> rules(args.begin() + 1, args.end());
     std::string error;
-    if (!user->Apply(rules, &error).ok()) return absl::InvalidArgumentError(error);
+    const absl::StatusOr<acl::User> user =
+        acl::EditUser(args[0], stored == nullptr ? nullptr : &stored->rules(), rules,
+                      {.finalized = shard::IsFinalized(now.apply_level()), .file = file}, &error);
+    if (!user.ok()) return error.empty() ? user.status() : absl::InvalidArgumentError(error);
     return rpc::UserChanges{rpc::Replacement(now, args[0], user->Text())};
   };
-  EditUsers(call, std::move(edit), [] { return "+OK\r\n"; });
+  EditUsers(call, {std::string(call.args[2])}, std::move(edit), [] { return "+OK\r\n"; });
 }
 
 void AclDelUser(LocalCall& call) {
@@ -73,7 +76,8 @@ void AclDelUser(LocalCall& call) {
     *removed = changes.size();
     return changes;
   };
-  EditUsers(call, std::move(edit), [removed] { return fmt::format(":{}\r\n", *removed); });
+  EditUsers(call, {call.args.begin() + 2, call.args.end()}, std::move(edit),
+            [removed] { return fmt::format(":{}\r\n", *removed); });
 }
 
 void ReplySelector(const acl::Selector& selector, resp::ReplyWriter& reply) {

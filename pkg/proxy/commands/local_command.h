@@ -47,6 +47,7 @@ struct ClientInfo {
   bool tls = false;
   Login login;
   bool authenticated = false;
+  bool admitted = false;  // it has passed protected mode with a login, and is not checked again
   bool blocked = false;
   bool paused = false;  // CLIENT PAUSE holds its command back
   ReplyMode reply_mode = ReplyMode::kOn;

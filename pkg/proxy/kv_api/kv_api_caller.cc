@@ -4,6 +4,8 @@
 #include <string>
 #include <utility>
 
+#include "pkg/base/status.h"
+
 namespace kdb::proxy {
 
 absl::Status KvApiCaller::Authenticate(const http2::Metadata& metadata) {
@@ -39,9 +41,10 @@ absl::Status KvApiCaller::Authorize(const redis::Command& command, acl::Args arg
 }
 
 absl::Status KvApiCaller::AuthorizeScan(std::string_view prefix) const {
-  if (account_->restrictions == nullptr || account_->user.MayGetAllWith(prefix)) {
-    return absl::OkStatus();
-  }
+  if (account_->restrictions == nullptr) return absl::OkStatus();
+  const std::string_view scan[] = {"scan", "0"};
+  KDB_RETURN_IF_ERROR(Authorize(*redis::FindCommand(scan[0]), scan));
+  if (account_->user.MayGetAllWith(prefix)) return absl::OkStatus();
   Log({DenialLog::Reason::kKey, "toplevel", std::string(prefix) + "*", {}, {}}, account_->name);
   return absl::PermissionDeniedError(
       "NOPERM Scan needs GET, and a readable pattern 'prefix*' that covers its whole range");

@@ -24,7 +24,8 @@ class KvApiCaller {
 
   // Each call begins with this. UNAUTHENTICATED: the user or the password is wrong.
   absl::Status Authenticate(const http2::Metadata& metadata);
-  // These two are PERMISSION_DENIED if the user may not run the command, or GET all of the keys.
+  // These two are PERMISSION_DENIED if the user may not run the command. A scan counts as SCAN, and
+  // as a GET of all keys with the prefix.
   absl::Status Authorize(const redis::Command& command, acl::Args args) const;
   absl::Status AuthorizeScan(std::string_view prefix) const;
 

@@ -342,6 +342,9 @@ std::unique_ptr<http2::PendingCall> KvApiService::Start(http2::Call& call) {
 std::unique_ptr<http2::PendingCall> KvApiService::Begin(http2::Call& call,
                                                         std::string_view request) {
   auto start = [&]() -> PendingOrError {
+    if (thread_.protected_mode().Refuses(call.peer())) {
+      return absl::PermissionDeniedError(std::string(ProtectedMode::kRefusal));
+    }
     KDB_RETURN_IF_ERROR(caller_.Authenticate(call.metadata()));
     if (!thread_.refusal().empty()) return StatusOfError(thread_.refusal());
     return FindMethod(call.path())->start({thread_, max_value_bytes_, caller_, call, request});

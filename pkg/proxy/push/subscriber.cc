@@ -77,18 +77,16 @@ bool Subscriber::MayStart(uint64_t way) const {
   return under_way_ == 0 || (way == way_ && way != kAsking);
 }
 
-bool Subscriber::HasOnly(absl::FunctionRef<bool(std::string_view, bool)> allowed) const {
+bool Subscriber::HasOnly(absl::FunctionRef<bool(Args)> allowed) const {
+  constexpr std::string_view kCommands[] = {"subscribe", "psubscribe", "ssubscribe"};  // by kind
   for (const auto& topics : topics_) {
     for (const Topic* topic : topics) {
-      if (!allowed(topic->name, topic->kind == pubsubpb::PATTERN)) return false;
+      const std::string_view args[] = {kCommands[topic->kind], topic->name};
+      if (!allowed(args)) return false;
     }
   }
-  if (!deferred_.has_value()) return true;
-  const redis::Command& command = *redis::FindCommand(deferred_->args.front());
-  if (!command.is(redis::kNamesChannels) || command.may_write) return true;
-  return std::all_of(deferred_->args.begin() + 1, deferred_->args.end(), [&](const auto& name) {
-    return allowed(name, command.is(redis::kNamesPatterns));
-  });
+  if (!deferred_.has_value() || deferred_->row->run != &Subscriber::Subscribe) return true;
+  return allowed(std::vector<std::string_view>(deferred_->args.begin(), deferred_->args.end()));
 }
 
 bool Subscriber::publishing() const {

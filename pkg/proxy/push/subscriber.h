@@ -79,8 +79,9 @@ class Subscriber {
   size_t Count(pubsubpb::Kind kind) const;
   size_t names(pubsubpb::Kind kind) const { return topics_[kind].size(); }
 
-  // Whether `allowed` holds for all that it subscribes to, or waits to subscribe to.
-  bool HasOnly(absl::FunctionRef<bool(std::string_view name, bool is_pattern)> allowed) const;
+  // Whether `allowed` holds for each of its subscriptions, and for the one that waits to start. It
+  // gets the arguments of a command that makes the subscription.
+  bool HasOnly(absl::FunctionRef<bool(std::span<const std::string_view> args)> allowed) const;
 
   // --- For the index.
 

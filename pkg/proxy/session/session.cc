@@ -101,6 +101,13 @@ void Session::Start(const resp::Args& args) {
   info_.last_command = command->name;
   info_.last_command_at = read_at_;
   if (info_.login.generation != thread_.context().users.generation() && !FollowUsers()) return;
+  if (!info_.admitted && info_.login.generation != 0) {
+    if (thread_.protected_mode().Refuses(info_.address)) {
+      Refuse(command, ProtectedMode::kRefusal);
+      return connection_.End(CloseReason::kKilled);
+    }
+    info_.admitted = info_.authenticated;
+  }
   if (!info_.authenticated && (command->flags & redis::kNoAuth) == 0) {
     return Reject(command, kNoAuth);
   }
@@ -280,21 +287,28 @@ std::optional<std::string> Session::Dispatch(const redis::Command& command, ArgS
   if (redis::IsPing(command) && OnlySubscribes() && args.size() <= 2) return Pong(args);
   if (command.name == "reset") {
     transaction_ = {};
-    if (subscriber_ != nullptr) subscriber_->Clear();
-    info_.subscriptions = {};
-    tracking_.Stop();
-    StopMonitoring();
+    StopPushes();
   }
   const LocalHandler handler = FindLocalHandler(command.name);
   if (handler == nullptr) return resp::ErrorReply("ERR the proxy does not run this command here");
   connection_.info();  // for commands that describe this connection
   const bool alone = RunsAlone(command) && execution_ == nullptr;
-  Call call(*this, command, args, [this, number, alone](std::string reply) {
+  Call call(*this, command, args, [this, number, alone, &command](std::string reply) {
     if (alone) held_ = false;
+    if (command.is(redis::kTracksKeys)) ReviewPermissions();  // the user may have changed meanwhile
     FinishLocal(number, std::move(reply));
   });
+  const Account* const account = info_.login.account.get();
   handler(call);
+  if (info_.login.account.get() != account) ReviewPermissions();
   return call.later() ? std::nullopt : std::optional(call.TakeReply());
+}
+
+void Session::StopPushes() {
+  if (subscriber_ != nullptr) subscriber_->Clear();
+  info_.subscriptions = {};
+  tracking_.Stop();
+  StopMonitoring();
 }
 
 void Session::Track(TrackingOptions options, LocalCall::Done done) {

@@ -114,6 +114,8 @@ class Session {
   // that comes later through FinishLocal.
   std::optional<std::string> Dispatch(const redis::Command& command, ArgSpan args, uint64_t number);
   void FinishLocal(uint64_t number, std::string reply);
+  // Ends its subscriptions, its tracking and MONITOR.
+  void StopPushes();
   // Runs CLIENT TRACKING.
   void Track(TrackingOptions options, LocalCall::Done done);
   void RunRouted(const redis::Command& command, const resp::Args& args);
@@ -140,8 +142,14 @@ class Session {
 
   // --- session_users.cc
   bool restricted() const { return info_.login.account->restrictions != nullptr; }
-  // Ends what the client does now and its changed user may not do. False if that ends the client.
+  // Ends what the client does now and its user may not do, after a login or a change of that user.
+  // False if that ends the client.
   bool ReviewPermissions();
+  // Whether the user could start the subscriptions, the monitor and the tracking that the client
+  // has.
+  bool MayKeepPushes() const;
+  // Ends the connection. The client gets the replies that are under way, but no more pushes.
+  void Expel();
   // Whether the command depends on who the users are. It waits for the first catalog then.
   bool NeedsUsers(const redis::Command& command, ArgSpan args) const;
   void AwaitUsers(const redis::Command& command, ArgSpan args);

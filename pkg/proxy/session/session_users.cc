@@ -40,8 +40,7 @@ bool Session::FollowUsers() {
   AccountPtr account = users.Find(login.name());
   if (account == nullptr ||
       (!login.account->built_in() && account->created != login.account->created)) {
-    // A client that has deleted its own user still gets the reply.
-    info_.blocked ? connection_.Close(CloseReason::kKilled) : connection_.End(CloseReason::kKilled);
+    Expel();
     return false;
   }
   if (awaits_users_) thread_.MarkDirty(connection_);
@@ -49,23 +48,37 @@ bool Session::FollowUsers() {
   if (account == login.account) return true;
   // The password file has let it in, but the catalog had redefined "default" before.
   if (provisional && login.account->built_in()) {
-    info_.authenticated = account->user.Accepts(login.early_hash);
+    info_.authenticated = account->uses_file ? info_.authenticated && account->user.enabled()
+                                             : account->user.Accepts(login.early_hash);
   }
   info_.authenticated |= users.IsOpen(*account);
   login.account = std::move(account);
-  return (!restricted() || ReviewPermissions()) && !closed_;
+  return ReviewPermissions() && !closed_;
+}
+
+// A client that has revoked its own rights still gets that reply.
+void Session::Expel() {
+  StopPushes();
+  info_.blocked ? connection_.Close(CloseReason::kKilled) : connection_.End(CloseReason::kKilled);
+}
+
+bool Session::MayKeepPushes() const {
+  auto allowed = [this](ArgSpan args) {
+    const redis::Command* command = nullptr;
+    return redis::Resolve(args, &command).ok() &&
+           !info_.login.account->user.Check(*command, args, info_.database);
+  };
+  const std::string_view monitor[] = {"monitor"};
+  const std::string_view tracking[] = {"client", "tracking", "on", "bcast"};
+  if (info_.monitor && !allowed(monitor)) return false;
+  if (info_.tracking.on && !allowed({tracking, info_.tracking.broadcast ? 4U : 3U})) return false;
+  return subscriber_ == nullptr || subscriber_->HasOnly(allowed);
 }
 
 bool Session::ReviewPermissions() {
-  const acl::User& user = info_.login.account->user;
-  auto allowed = [&user](std::string_view name, bool is_pattern) {
-    return user.AllowsChannel(name, is_pattern);
-  };
-  if (subscriber_ != nullptr && !subscriber_->HasOnly(allowed)) {
-    // A client that has revoked its own channel still gets the reply, but no more messages.
-    subscriber_->Clear();
-    info_.subscriptions = {};
-    info_.blocked ? connection_.Close(CloseReason::kKilled) : connection_.End(CloseReason::kKilled);
+  if (!restricted() || closed_) return true;
+  if (!MayKeepPushes()) {
+    Expel();
     return false;
   }
   if (blocked_in_ == nullptr || !blocked_denial_.empty()) return true;

@@ -5,7 +5,7 @@
 #include "pkg/acl/user_totals.h"
 #include "pkg/meta/catalog_text_test.h"
 #include "pkg/meta/test_cluster_test.h"
-#include "pkg/meta/user_rules.h"
+#include "pkg/meta/users/user_rules.h"
 #include "pkg/rpc/edit_users.h"
 
 namespace kdb::meta {
@@ -78,9 +78,10 @@ TEST_F(UserRulesTest, UsersNeedTheirLevel) {
   EXPECT_EQ(Apply({ChangeOf("a", "on", 0)}), absl::StatusCode::kFailedPrecondition);
 }
 
-absl::StatusOr<metapb::UsersReply> SetRules(TestCluster& cluster, const std::string& rules) {
-  auto edit = [&rules](const metapb::UsersReply& now) {
-    return rpc::UserChanges{rpc::Replacement(now, "app", rules)};
+absl::StatusOr<metapb::UsersReply> SetRules(TestCluster& cluster, const std::string& rules,
+                                            const std::string& name = "app") {
+  auto edit = [&](const metapb::UsersReply& now) {
+    return rpc::UserChanges{rpc::Replacement(now, name, rules)};
   };
   return rpc::EditUsers(cluster.client(), edit, kPatience);
 }
@@ -112,6 +113,46 @@ TEST(UserCallsTest, RulesAboutThePreviousReleasesCommandsNeedNoFinalization) {
   for (const char* rules : {"+@all -lmovem", "(+lmovem|jobs)", "+@all -xnack -json.set -@json"}) {
     EXPECT_EQ(SetRules(cluster, rules).status(), absl::OkStatus());
   }
+}
+
+TEST(UserCallsTest, AMarkIsStoredOnlyAfterTheFinalization) {
+  const std::string marked = "on sanitize-payload ~* &* +@all password-file";
+  TestCluster old(1, shard::kFloor.meta);
+  old.Bootstrap();
+  EXPECT_TRUE(absl::IsFailedPrecondition(SetRules(old, marked, "default").status()));
+  TestCluster cluster(1);
+  cluster.Bootstrap();
+  const metapb::UsersReply reply = SetRules(cluster, marked, "default").value();
+  EXPECT_EQ(reply.users(0).rules(), marked);
+  EXPECT_EQ(reply.apply_level(), kApplyLevel);
+}
+
+TEST(UserCallsTest, OnlyARevocationThatAServingProxyLacksIsUnconfirmed) {
+  TestCluster cluster(1);
+  cluster.Bootstrap();
+  auto confirmed = [&cluster](const std::string& rules) {
+    return rpc::CheckConfirmed(SetRules(cluster, rules).value(), {"app"});
+  };
+  metapb::ConfirmUsersRequest request;
+  request.set_address("late:6379");
+  request.set_catalog_version(cluster.Catalog().version());
+  int answered = -1;
+  auto next = [&]() -> std::optional<metapb::ConfirmUsersRequest> {
+    if (++answered == 1) {
+      EXPECT_EQ(confirmed("on +get"), absl::OkStatus());
+      EXPECT_EQ(confirmed("on +get +set"), absl::OkStatus());
+      EXPECT_THAT(confirmed("on +get").ToString(), ::testing::ContainsRegex("stored.*late:6379"));
+      EXPECT_EQ(confirmed("on +get +del"), absl::OkStatus());
+      EXPECT_FALSE(confirmed("on +get +del").ok()) << "a repeated call, while -set is unconfirmed";
+      request.set_catalog_version(cluster.Catalog().version());
+    }
+    if (answered < 2) return request;
+    EXPECT_EQ(confirmed("on +get +del"), absl::OkStatus());
+    EXPECT_FALSE(confirmed("off +get").ok());
+    return std::nullopt;
+  };
+  EXPECT_EQ(cluster.client().ConfirmUsers(next, kPatience), absl::OkStatus());
+  Eventually("the stopped proxy is forgotten", [&] { return confirmed("off +get").ok(); });
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-#include "pkg/meta/user_rules.h"
+#include "pkg/meta/users/user_rules.h"
 
 #include <fmt/format.h>
 
@@ -19,7 +19,6 @@ using UsersByName = std::map<std::string, catalog::User>;
 absl::StatusOr<bool> ChangeUser(const catalog::UserChange& change, uint64_t index,
                                 UsersByName& users) {
   const auto found = users.find(change.name());
-  if (found == users.end() && change.remove()) return false;
   const catalog::User& before =
       found == users.end() ? catalog::User::default_instance() : found->second;
   if (!before.declared_by().empty() && change.declared_by().empty()) {
@@ -27,10 +26,7 @@ absl::StatusOr<bool> ChangeUser(const catalog::UserChange& change, uint64_t inde
         fmt::format("user '{}' is declared by {}: change it there; nothing was changed",
                     change.name(), before.declared_by()));
   }
-  if (found != users.end() && !change.remove() && before.rules() == change.rules() &&
-      before.declared_by() == change.declared_by()) {
-    return false;
-  }
+  if (!HasEffect(change, found == users.end() ? nullptr : &before)) return false;
   if (before.version() != change.version()) {
     return absl::AlreadyExistsError(
         fmt::format("another call has changed user '{}'; nothing was changed", change.name()));
@@ -57,6 +53,12 @@ absl::Status CheckUserLimits(const UsersByName& users) {
 }
 
 }  // namespace
+
+bool HasEffect(const catalog::UserChange& change, const catalog::User* before) {
+  if (before == nullptr) return !change.remove();
+  return change.remove() || before->rules() != change.rules() ||
+         before->declared_by() != change.declared_by();
+}
 
 absl::StatusOr<bool> ApplyChangeUsers(const metalog::ChangeUsers& command, uint64_t index,
                                       catalog::Catalog* catalog) {
