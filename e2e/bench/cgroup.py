@@ -128,11 +128,11 @@ def _preparing(controller: str, proc: pathlib.Path, undo: contextlib.ExitStack) 
 
 
 @contextlib.contextmanager
-def limited(mib: int, proc: pathlib.Path = pathlib.Path("/proc/self")) -> Iterator[MemoryGroup]:
+def limited(mib: int, proc: pathlib.Path = pathlib.Path("/proc/self"), name: str = "servers") -> Iterator[MemoryGroup]:
     """The group's processes must end within the block. Raises Unavailable if this machine does not permit a group."""
     with contextlib.ExitStack() as undo:
         with _preparing("memory", proc, undo) as (own, version):
-            group = MemoryGroup(_child(own, "servers", undo), version)
+            group = MemoryGroup(_child(own, name, undo), version)
             group.set_limit(mib)
         yield group
 

@@ -8,7 +8,7 @@ import time
 
 from e2e.harness import instrumented, play_all, procfs, run
 from e2e.harness.cluster import PATIENCE_S, PATIENT_KV, Cluster, Failure, die_with_parent
-from e2e.harness.pod import MIB, POD, POD_MIB, PatientProxy, PeakMemory, fill_caches
+from e2e.harness.pod import MIB, POD, POD_MIB, PatientProxy, PeakMemory, fill_caches, pod_pids
 from e2e.harness.redis_client import Client, ErrorReply, command
 
 LARGEST = 16 * MIB
@@ -52,7 +52,7 @@ def memory(test, cluster):
     with PatientProxy(test, cluster) as proxy, Client(proxy.port, instrumented.seconds(PATIENCE_S)) as client:
         fill_caches(client)
         for title, pipeline, error in largest_requests():
-            with PeakMemory(cluster, [proxy]) as peak:
+            with PeakMemory(pod_pids(cluster, [proxy])) as peak:
                 replies = client.pipeline(pipeline)
                 client.run("DBSIZE")
                 time.sleep(1)  # followers apply it, and RocksDB gets it, a little later

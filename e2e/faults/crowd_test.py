@@ -11,7 +11,7 @@ import time
 
 from e2e.harness import instrumented, kv_api_abuse as h2, run
 from e2e.harness.cluster import PATIENCE_S, PATIENT_KV, Cluster, Failure, die_with_parent, wait_for
-from e2e.harness.pod import MIB, POD, POD_MIB, PatientProxy, PeakMemory, fill_caches
+from e2e.harness.pod import MIB, POD, POD_MIB, PatientProxy, PeakMemory, fill_caches, pod_pids
 from e2e.harness.redis_client import Client, command
 
 VALUE = os.urandom(16_000_000)
@@ -171,7 +171,7 @@ def crowd(test):
             proxies = [first, second]
             for title, scene in one_group(test, proxies) if test.args.groups == 1 else three_groups(cluster, proxies):
                 began = time.monotonic()
-                with PeakMemory(cluster, proxies) as peak:
+                with PeakMemory(pod_pids(cluster, proxies)) as peak:
                     scene()
                 test.say(f"{title}: {time.monotonic() - began:.1f} s, {peak.mib} MiB")
                 if max(peak.mib.values()) > instrumented.memory(POD_MIB):

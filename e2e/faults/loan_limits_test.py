@@ -13,7 +13,7 @@ import time
 
 from e2e.harness import instrumented, namespaces, play_all, run
 from e2e.harness.cluster import PATIENCE_S, PATIENT_KV, Failure, wait_for
-from e2e.harness.pod import POD, POD_MIB, PatientProxy, PeakMemory
+from e2e.harness.pod import POD, POD_MIB, PatientProxy, PeakMemory, pod_pids
 from e2e.harness.redis_client import Client, ErrorReply, command
 from e2e.harness.three_groups import SLOTS, await_no_loans, interleave, key_in, key_in_each, new_cluster
 from e2e.harness.two_groups import OK, await_rounds, expect, slot_of
@@ -144,7 +144,7 @@ def play(test, cluster, proxy, scene):
     timeout, slowest = instrumented.seconds(PATIENCE_S), 0.0
     with Client(proxy.port, timeout) as client, Client(proxy.port, timeout) as bystander:
         expect("FLUSHALL", client.run("FLUSHALL"), OK)
-        with PeakMemory(cluster, [proxy]) as peak, concurrent.futures.ThreadPoolExecutor(1) as pool:
+        with PeakMemory(pod_pids(cluster, [proxy])) as peak, concurrent.futures.ThreadPoolExecutor(1) as pool:
             playing = pool.submit(scene, test, cluster, client)
             while concurrent.futures.wait([playing], timeout=0.02).not_done:
                 began = time.monotonic()

@@ -6,7 +6,7 @@ import os
 import subprocess
 import threading
 
-from e2e.harness.cluster import PATIENCE_S, Failure, die_with_parent, fetch, wait_for
+from e2e.harness.cluster import PATIENCE_S, Cluster, Failure, die_with_parent, fetch, wait_for
 
 MIB = 1 << 20
 POD_MIB = 512
@@ -38,11 +38,16 @@ class PatientProxy:
             raise Failure(f"the patient proxy ended with {code}")
 
 
-class PeakMemory:
-    """Samples the anonymous memory of the kv servers and the proxies, which is what a pod is killed for."""
+def pod_pids(cluster: Cluster, proxies: list[PatientProxy]) -> dict[str, int]:
+    """Returns the ids of the cluster's kv servers and of these proxies, by name."""
+    return {p["name"]: p["pid"] for p in cluster.processes("kv")} | {f"proxy-{n}": p.pid for n, p in enumerate(proxies)}
 
-    def __init__(self, cluster, proxies):
-        self.pids = {p["name"]: p["pid"] for p in cluster.processes("kv")} | {f"proxy-{n}": p.pid for n, p in enumerate(proxies)}
+
+class PeakMemory:
+    """Samples the anonymous memory of processes, which is what a pod is killed for. It stops when one of them has ended."""
+
+    def __init__(self, pids):
+        self.pids = pids
         self.mib = dict.fromkeys(self.pids, 0)
         self.done = threading.Event()
         self.thread = threading.Thread(target=self._sample)
@@ -56,7 +61,7 @@ class PeakMemory:
         self.thread.join()
 
     def _sample(self):
-        with contextlib.ExitStack() as stack:
+        with contextlib.suppress(ProcessLookupError), contextlib.ExitStack() as stack:
             files = {name: stack.enter_context(open(f"/proc/{pid}/statm", "rb", buffering=0)) for name, pid in self.pids.items()}
             while not self.done.wait(0.003):
                 for name, file in files.items():
