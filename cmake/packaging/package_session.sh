@@ -74,6 +74,22 @@ printf 'REDIS0003\0\3old\4data\377' >/tmp/dump.rdb
 kdb-backup import /tmp/dump.rdb --to 127.0.0.1:6379 --replace
 expect data redis-cli get old
 
+# With a password and no other change, the machine's other users get neither the data nor a login.
+install --owner=eraftkdb --mode=600 /dev/null /etc/eraftkdb/password
+echo s3cret >/etc/eraftkdb/password
+echo 'password-file: /etc/eraftkdb/password' >>/etc/eraftkdb/proxy.yaml
+stop kdb-proxy
+start kdb-proxy
+await 60 env REDISCLI_AUTH=s3cret redis-cli -e get greeting
+doors=(env CLIENT=6379 KV_API= META=8080 KV=8088 "HTTP=9079 9080 9088" DATA=/var/lib/eraftkdb PASSWORD=s3cret bash /var/tmp/doors.sh)
+"${doors[@]}" owner || fail "the owner cannot use the cluster"
+setpriv --reuid=65534 --regid=65534 --clear-groups "${doors[@]}" stranger || fail "a door is open"
+sed -i '/^password-file:/d' /etc/eraftkdb/proxy.yaml
+stop kdb-proxy
+rm /etc/eraftkdb/password
+start kdb-proxy
+await 60 redis-cli -e get greeting
+
 # The archive, as docs/backup.md sets it up. It takes its first backup by itself.
 install --directory --owner=eraftkdb --group=eraftkdb /mnt/backups
 sed -i 's/^#KDB_STORE=/KDB_STORE=/' /etc/eraftkdb/archive.env

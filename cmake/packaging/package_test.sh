@@ -31,6 +31,8 @@ mmdebstrap --quiet --mode=root --variant=apt --include=redis-tools --aptopt="$wo
   --customize-hook='chroot "$1" sh -c "DEBIAN_FRONTEND=noninteractive apt-get install --yes --quiet --no-install-recommends /var/tmp/*.deb"' \
   "" "$root" "$work/sources.list"
 
+install -m 644 "$(dirname "$session")/../../e2e/features/doors.sh" "$root/var/tmp/doors.sh"
+
 # Whatever the session starts ends with its process namespace.
 # shellcheck disable=SC2016 # $0 is the shell's
 unshare --mount --net --pid --fork --kill-child --mount-proc="$root/proc" \

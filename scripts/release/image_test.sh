@@ -42,6 +42,12 @@ start() {
   port=$(docker port "$name" 6379 | sed 's/.*://')
 }
 
+# doors ROLE OPTIONS...: the options are those of `docker exec`.
+doors() {
+  docker exec --interactive "${@:2}" "$name" env CLIENT=6379 KV_API=12316 META=12326 KV=12336 "HTTP=12306 12346 12356 12366" \
+    DATA=/data PASSWORD=s3cret bash -s "$1" <"$(dirname "$0")/../../e2e/features/doors.sh"
+}
+
 # refusal ARGUMENTS...: prints the output of a container that must end by itself.
 refusal() {
   docker rm --force --volumes "$name-second" >/dev/null 2>&1 || true
@@ -67,6 +73,8 @@ expect "after the kill" "$(REDISCLI_AUTH=s3cret redis mget greeting counter)" $'
 expect "health with a password" "$(docker exec "$name" kdbctl health)" healthy
 shown=$(docker logs "$name" 2>&1 && docker top "$name")
 expect "the password in logs and arguments" "$(grep -c s3cret <<<"$shown" || true)" 0
+doors owner
+doors stranger --user 4321:4321
 docker stop "$name" >/dev/null
 expect "the exit code after a stop" "$(state ExitCode)" 0
 
@@ -89,6 +97,10 @@ echo "image test: what would lose data or leave the port open"
 expect "a volume at a wrong path" "$(refusal --volume "$name-wrong:/redis" "$image")" '*pass --dir /redis;*'
 expect "a directory beside the volume" "$(refusal --volume "$name-wrong:/data" "$image" --dir /var/lib/redis)" '*pass --dir /data;*'
 expect "the refusal" "$(refusal --env REDIS_PASS=s3cret "$image")" '*set KDB_PASSWORD'
+
+expect "a server for the network" "$(refusal "$image" kdb-meta --data-dir /data --listen :8080)" '*tls: off*'
+start "$image" redis-server --protected-mode yes
+expect "protected mode" "$(redis ping)" 'DENIED*'
 
 echo "image test: a dump of Redis in the volume"
 docker rm --force --volumes "$name" >/dev/null
