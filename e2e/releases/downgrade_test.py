@@ -143,6 +143,8 @@ class Rehearsal:
             fill(client, elements=300)
         self.cluster.ctl("database", "set", 4, "--max-size", "1GiB")
         self.sharing["limits"] = limits(self.cluster.ctl)
+        # After the rollback, the previous release must still admit the loads as this user.
+        write(self.cluster.proxies[0].port, [("ACL", "SETUSER", "default", "-monitor")])
         self.cluster.add_group(3, "128-191,320-600")
         self.say("group 3 has joined, and has slots")
         self.use_features("before the finalization")
