@@ -1,5 +1,6 @@
 #include "pkg/base/password_lines.h"
 
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 
 namespace kdb {
@@ -54,7 +55,7 @@ TEST(PasswordLinesTest, TheShortEndOfWrappedBase64IsLeftOut) {
   for (const size_t width : {64, 76}) {
     const std::string start(width, 'Z');
     for (const std::string end : {"Tg==", "Tg4k", "Tg4kZw=="}) {
-      const PasswordLines found = ParsePasswordLines(start + "\n" + end + "\n").value();
+      const PasswordLines found = ParsePasswordLines(fmt::format("{}\n{}\n", start, end)).value();
       EXPECT_THAT(found.passwords, ElementsAre(start));
       EXPECT_THAT(found.ignored, HasSubstr("line 2 is ignored as the end of wrapped base64"));
     }

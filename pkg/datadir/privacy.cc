@@ -1,5 +1,7 @@
 #include "pkg/datadir/privacy.h"
 
+#include <fmt/format.h>
+
 #include <filesystem>
 #include <set>
 #include <system_error>
@@ -16,7 +18,7 @@ bool HasOtherFolders(const std::string& dir, const std::set<std::string>& own) {
   for (std::filesystem::directory_iterator entry(dir, error), end; !error && entry != end;
        entry.increment(error)) {
     const std::string name = entry->path().filename();
-    if (name == "lost+found" || own.contains(dir + "/" + name)) continue;
+    if (name == "lost+found" || own.contains(fmt::format("{}/{}", dir, name))) continue;
     if (entry->is_directory(error) || error) return true;
   }
   return static_cast<bool>(error);

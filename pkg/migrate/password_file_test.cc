@@ -26,9 +26,7 @@ class PasswordFileTest : public ::testing::Test {
 };
 
 TEST_F(PasswordFileTest, ReadsFilesAsPeopleSaveThem) {
-  for (const char* content : {"a b", "a b\n", "a b\r\n\r\n", "# note\na b\n",
-                              "\xEF\xBB\xBF"
-                              "a b\n"}) {
+  for (const char* content : {"a b", "a b\n", "a b\r\n\r\n", "# note\na b\n", "\uFEFFa b\n"}) {
     EXPECT_EQ(ReadWith(content), "a b");
   }
 }

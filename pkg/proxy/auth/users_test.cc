@@ -129,8 +129,8 @@ using PushRight = std::pair<std::string, std::string>;
 class ProxyPushRightsTest : public ProxyUsersTest, public ::testing::WithParamInterface<PushRight> {
  protected:
   ProxyPushRightsTest() {
-    shard_.SetUser("app", kAll);
-    shard_.SetUser("guest", kAll + " " + GetParam().second);
+    shard_.SetUser("app", all_rights_);
+    shard_.SetUser("guest", all_rights_ + " " + GetParam().second);
     Start();
   }
   static void AwaitEcho(Client& client, const std::string& commands) {
@@ -144,7 +144,7 @@ class ProxyPushRightsTest : public ProxyUsersTest, public ::testing::WithParamIn
     AwaitEcho(client, "HELLO 3 AUTH app x\r\n" + GetParam().first);
   }
 
-  const std::string kAll = "on nopass ~* &* +@all";
+  const std::string all_rights_ = "on nopass ~* &* +@all";
 };
 
 TEST_P(ProxyPushRightsTest, ALoginWithoutTheRightEndsTheConnection) {
@@ -163,7 +163,7 @@ TEST_P(ProxyPushRightsTest, ARevocationEndsOnlyTheConnectionsThatUseTheRight) {
   StartPushes(client);
   StartPushes(reset);
   AwaitEcho(reset, "RESET\r\nAUTH app x");
-  shard_.SetUser("app", kAll + " " + GetParam().second);
+  shard_.SetUser("app", all_rights_ + " " + GetParam().second);
   client.ReadAll();
   AwaitEcho(reset, "AUTH guest x");
 }
