@@ -25,7 +25,7 @@ std::string HashPassword(std::string_view password);
 // Returns random hex digits, for ACL GENPASS.
 std::string RandomPassword(size_t digits);
 
-// What the stored rules of the user "default" say about the proxies' password files. Any rule about
+// The mark records whether the user "default" uses the proxies' password files. Any rule about
 // passwords removes the mark. default_user.h has its meaning.
 enum class FileMark : uint8_t { kNone, kUsesFile, kIgnoresFile };
 
