@@ -36,6 +36,11 @@ def switch_off(cluster):
     expect("members with TLS", [m for m in cluster.members() if "tls" in m], [])
 
 
+def proxies_confirm_users(cluster):
+    with Client(cluster.port) as client:
+        expect("a revocation", client.pipeline([("ACL", "SETUSER", "app", "on"), ("ACL", "DELUSER", "app")]), [b"+OK", b":1"])
+
+
 def strangers_get_nothing(cluster):
     def ctl(*args):
         return subprocess.run(Cluster.ctl_argv(cluster, "--timeout", "2", *args), capture_output=True, text=True, check=False).stderr
@@ -94,7 +99,8 @@ def main(test):
     with SecureCluster(test, tls="off", client_tls="off", proxies=2) as cluster:
         load = Load(test, cluster, "load", connections=2).start()
         try:
-            for step in (switch_on, strangers_get_nothing, bad_files_change_nothing, rotate, *([switch_off] if test.args.off else [])):
+            for step in (switch_on, proxies_confirm_users, strangers_get_nothing, bad_files_change_nothing, rotate,
+                         *([switch_off] if test.args.off else [])):
                 step(cluster)
                 test.say(step.__name__)
             summary = load.stop()

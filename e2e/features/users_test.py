@@ -7,6 +7,7 @@ import signal
 import tarfile
 
 from e2e.harness import run
+from e2e.harness.backups import EmptyServers, Tool
 from e2e.harness.cluster import Failure, wait_for
 from e2e.harness.redis_client import Client
 from e2e.harness.two_groups import OK, CheckingClient, expect, two_groups
@@ -176,17 +177,29 @@ def outages(cluster):
     wait_for("default has all rights again", is_open, 20)
 
 
+def expect_password_from_file(what, client):
+    replies = client.pipeline([("GET", "far"), ("AUTH", "wrong"), ("AUTH", PASSWORD), ("FLUSHALL",), ("GET", "far")])
+    expect(what, [reply.split()[0] for reply in replies], [b"-NOAUTH", b"-WRONGPASS", OK, b"-NOPERM", b"4"])
+
+
 def later_password_file(test, cluster):
     with CheckingClient(cluster) as admin:
         admin.check("ACL SETUSER default -flushall", OK)
+    tool = Tool(test, test.work / "store", ",".join(meta["address"] for meta in cluster.processes("meta")))
+    tool.run("create")
     cluster.stop()
     file = test.work / "password"
     file.write_text(PASSWORD + "\n")
     cluster.proxy_flags.append(f"--password-file={file}")
     cluster.start()
     with Client(cluster.redis_ports()[1]) as client:
-        replies = client.pipeline([("GET", "far"), ("AUTH", "wrong"), ("AUTH", PASSWORD), ("FLUSHALL",), ("GET", "far")])
-        expect("with a password file", [reply.split()[0] for reply in replies], [b"-NOAUTH", b"-WRONGPASS", OK, b"-NOPERM", b"4"])
+        expect_password_from_file("with a password file", client)
+    with EmptyServers(test, "restored", (1,)) as restored:
+        tool.run("restore", *restored.flags)
+        expect("the restored mark", "the proxies' password-file applies" in restored.ctl("user", "list"), True)
+        restored.proxy_flags = cluster.proxy_flags
+        with restored.client() as client:
+            expect_password_from_file("after a restore", client)
 
 
 def main(test):

@@ -94,6 +94,7 @@ class EmptyServers:
     def __init__(self, test: Test, name: str, replicas: tuple[int, ...], certs: Optional[pathlib.Path] = None,
                  env: Optional[dict[str, str]] = None) -> None:
         self.env = env or {}
+        self.proxy_flags: list[str] = []
         self.programs = {kind: test.build / f"bin/kdb-{kind}" for kind in ("meta", "kv", "proxy")}
         self.test, self.dir, self.certs = test, test.work / name, certs
         ports = iter(range(first := free_ports(), first + 70))
@@ -121,7 +122,7 @@ class EmptyServers:
         kind = name.split("-")[0]
         address, admin = self.addresses[name]
         argv = [str(self.programs[kind]), "--listen", address, "--admin-listen", admin]
-        argv += ["--kv-listen", self.kv_api] if kind == "proxy" else ["--data-dir", str(self.dir / name)]
+        argv += ["--kv-listen", self.kv_api, *self.proxy_flags] if kind == "proxy" else ["--data-dir", str(self.dir / name)]
         argv += ["--meta", self.meta] if kind != "meta" else []
         argv += ["--disk-warn", "100", "--disk-full", "100", *SHARED_DISK, *SMALL_SEGMENTS] if kind == "kv" else []
         argv += ["--tls-dir", str(self.certs / kind)] if self.certs else []

@@ -174,13 +174,14 @@ absl::Status UserCommands::Import(const std::string& path, bool dry_run) {
 }
 
 absl::Status UserCommands::Delete(const std::string& name) {
-  auto edit = [&name](const metapb::UsersReply& now) -> absl::StatusOr<rpc::UserChanges> {
-    const catalog::User* user = rpc::FindUser(now, name);
-    if (user != nullptr) return rpc::UserChanges{rpc::Removal(*user)};
-    KDB_RETURN_IF_ERROR(rpc::CheckConfirmed(now, {name}));
+  bool existed = false;
+  KDB_RETURN_IF_ERROR(Edit([&](const metapb::UsersReply& now) {
+    existed = rpc::FindUser(now, name) != nullptr;
+    return rpc::UserChanges{rpc::Removal(now, name)};
+  }));
+  if (!existed) {
     return absl::NotFoundError(fmt::format("the catalog has no user {}", Printable(name)));
-  };
-  KDB_RETURN_IF_ERROR(Edit(edit));
+  }
   PrintOk();
   return absl::OkStatus();
 }

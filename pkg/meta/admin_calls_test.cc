@@ -100,7 +100,7 @@ TEST_F(AdminCallsTest, EveryAdminCallRefusesAnotherCluster) {
        [](auto& meta) {
          metapb::ConfirmUsersRequest request;
          request.set_cluster_id("nobody");
-         return meta.ConfirmUsers([&request] { return std::optional(request); }, kPatience);
+         return meta.ConfirmUsers([&](const auto&) { return std::optional(request); }, kPatience);
        }},
       {"Query", [](auto& meta) { return meta.Query(kPatience).status(); }},
       {"TransferLeader", [](auto& meta) { return meta.TransferLeader(0, 1, kPatience); }},

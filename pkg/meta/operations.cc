@@ -213,7 +213,8 @@ absl::Status Operations::ListMembers(const memberpb::ListMembersRequest& request
 absl::StatusOr<uint64_t> Operations::Report(const metapb::ReportRequest& request,
                                             SteadyTime deadline) {
   if (request.cluster_id().empty()) return absl::InvalidArgumentError("the report has no cluster");
-  KDB_RETURN_IF_ERROR(Admit(request.cluster_id()));
+  // A meta server that has moved needs the reports to prove its address (relocation.h).
+  KDB_RETURN_IF_ERROR(AdmitUnless(hub_.ended(), request.cluster_id()));
   StatePtr state = hub_.Latest();
   const catalog::Group* group = FindGroup(*state, request.gid());
   // Once a second from every group, also from one that has left: only a change is worth a log
@@ -221,6 +222,7 @@ absl::StatusOr<uint64_t> Operations::Report(const metapb::ReportRequest& request
   if (group == nullptr) return NoSuchGroup(state->catalog(), request.gid());
   KDB_RETURN_IF_ERROR(CheckNotAbandoned(state->catalog(), request.gid()));
   reports_.groups.Record(request, state->catalog());
+  confirmations_.Record(request);
   hub_.Poke();
   if (request.members_index() > group->members_index()) {
     metalog::Command command;
@@ -285,9 +287,14 @@ absl::StatusOr<uint64_t> Operations::Recover(const catalog::Catalog& catalog, ui
 }
 
 absl::Status Operations::Admit(const std::string& cluster_id) const {
+  return AdmitUnless(hub_.stopped(), cluster_id);
+}
+
+absl::Status Operations::AdmitUnless(const absl::Status& stopped,
+                                     const std::string& cluster_id) const {
   const absl::Status leads = log_.CheckLeader();
   // A cause says more than that no leader is known.
-  if (rpc::LeaderOf(leads).empty()) KDB_RETURN_IF_ERROR(hub_.stopped());
+  if (rpc::LeaderOf(leads).empty()) KDB_RETURN_IF_ERROR(stopped);
   KDB_RETURN_IF_ERROR(leads);
   const StatePtr state = hub_.Latest();
   KDB_RETURN_IF_ERROR(rpc::CheckCluster(state->catalog().cluster_id(), cluster_id));

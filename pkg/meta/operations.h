@@ -71,7 +71,8 @@ class Operations {
   absl::Status ChangeUsers(const metapb::ChangeUsersRequest& request, SteadyTime deadline,
                            metapb::UsersReply* reply);
   uint64_t OpenConfirmations();
-  absl::Status ConfirmUsers(uint64_t stream, const metapb::ConfirmUsersRequest& request);
+  absl::Status ConfirmUsers(uint64_t stream, const metapb::ConfirmUsersRequest& request,
+                            metapb::ConfirmUsersReply* reply);
   void CloseConfirmations(uint64_t stream);
   // These three are in role/operations_role.cc.
   absl::Status ChangeRole(const metapb::ChangeRoleRequest& request, SteadyTime deadline,
@@ -96,6 +97,7 @@ class Operations {
   // How every call begins: this server leads the cluster that is meant (empty: any), and has a
   // catalog.
   absl::Status Admit(const std::string& cluster_id) const;
+  absl::Status AdmitUnless(const absl::Status& stopped, const std::string& cluster_id) const;
   // Admits the call; the state has all that was decided before it.
   absl::StatusOr<StatePtr> Fresh(const std::string& cluster_id, SteadyTime deadline);
   // What is left until `deadline`, but no more than `timeout`.

@@ -112,6 +112,9 @@ class MetaCatalogAdmin final : public CatalogAdmin {
   void ConfirmUsers(const metapb::ConfirmUsersRequest& request) override {
     confirmer_.Confirm(request);
   }
+  void SetCatalogWanted(const std::function<void()>& wanted) override {
+    confirmer_.SetCatalogWanted(wanted);
+  }
   void Learn(const std::vector<std::string>& meta_servers, const std::string& cluster_id) override {
     Meta()->Learn(meta_servers, cluster_id);
   }

@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -41,6 +42,8 @@ class CatalogAdmin {
   virtual void ReportProxy(metapb::ReportProxyRequest request, ReportDone done) = 0;
   // Tells meta's leader, now and whenever it changes, that the proxy enforces these users.
   virtual void ConfirmUsers(const metapb::ConfirmUsersRequest&) {}
+  // As UsersConfirmer::SetCatalogWanted.
+  virtual void SetCatalogWanted(const std::function<void()>&) {}
   // Where the catalog says that meta's servers are, beside those that were configured, and whose it
   // is: calls are for this cluster, unless one was configured.
   virtual void Learn(const std::vector<std::string>&, const std::string&) {}

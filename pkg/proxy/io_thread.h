@@ -99,6 +99,10 @@ class IoThread {
   void SetCatalogWanted(absl::AnyInvocable<void()> wanted) {
     router_->SetCatalogWanted(std::move(wanted));
   }
+  // Before Start. As FrameShardLinkFactory::NameProxy.
+  void NameProxy(const std::string& proxy, const std::string& address) {
+    links_.NameProxy(proxy, address);
+  }
   void Start();
   // Ends the loop and drops whatever is in flight. From the thread that called Start. Idempotent.
   void Stop();

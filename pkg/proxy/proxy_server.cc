@@ -32,6 +32,9 @@ std::string HostName() {
   return asio::ip::host_name(error);
 }
 
+// Names the proxy in meta's messages.
+std::string AddressOf(const ProxyInfo& info) { return fmt::format("{}:{}", HostName(), info.port); }
+
 }  // namespace
 
 ProxyServer::ProxyServer(const ProxyOptions& options, const Clock& clock, Random random,
@@ -103,7 +106,11 @@ absl::Status ProxyServer::Start() {
   KDB_RETURN_IF_ERROR(ListenForKv());
   StartFeed();
   WatchCatalog();
-  for (const auto& thread : threads_) thread->Start();
+  for (const auto& thread : threads_) {
+    // A proxy without meta servers never confirms users, so meta must not wait for it.
+    if (!options_.meta_seeds.empty()) thread->NameProxy(info_.run_id, AddressOf(info_));
+    thread->Start();
+  }
   for (const auto& acceptor : acceptors_) acceptor->Start();
   if (kv_server_ != nullptr) kv_server_->Start();
   housekeeping_ = NewThreadExecutor("housekeeping");
@@ -211,6 +218,7 @@ void ProxyServer::WatchCatalog() {
   watcher_ = std::make_unique<rpc::CatalogWatcher>(
       std::move(options), [this](const catalog::Catalog& catalog) { OnCatalog(catalog); }, logger_,
       Random(random_.Next()));
+  catalog_->SetCatalogWanted([this] { watcher_->Refresh(); });
 }
 
 void ProxyServer::OnCatalog(const catalog::Catalog& catalog) {
@@ -254,7 +262,7 @@ void ProxyServer::ConfirmUsers(const catalog::Catalog& catalog) {
   metapb::ConfirmUsersRequest request;
   request.set_cluster_id(catalog.cluster_id());
   request.set_proxy(info_.run_id);
-  request.set_address(fmt::format("{}:{}", HostName(), info_.port));
+  request.set_address(AddressOf(info_));
   request.set_catalog_version(catalog.version());
   FollowUsers([this, request = std::move(request)] { catalog_->ConfirmUsers(request); });
 }
@@ -312,6 +320,7 @@ void ProxyServer::Stop() {
   if (kv_server_ != nullptr) kv_server_->Stop();
   feed_.Stop();
   for (const auto& thread : threads_) thread->Stop();
+  catalog_->SetCatalogWanted({});
   watcher_.reset();
   catalog_.reset();
   reporter_.reset();

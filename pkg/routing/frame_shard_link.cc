@@ -77,6 +77,11 @@ FrameShardLinkFactory::FrameShardLinkFactory(net::Dialer& dialer, std::string cl
 
 FrameShardLinkFactory::~FrameShardLinkFactory() = default;
 
+void FrameShardLinkFactory::NameProxy(const std::string& proxy, const std::string& address) {
+  proxy_ = proxy;
+  proxy_address_ = address;
+}
+
 void FrameShardLinkFactory::SetCatalog(const catalog::Catalog& catalog) {
   cluster_id_ = catalog.cluster_id();
   auto before = std::exchange(members_, {});
@@ -114,6 +119,8 @@ std::unique_ptr<FrameShardLinkFactory::Link> FrameShardLinkFactory::Dial(
   hello.mutable_hello()->set_cluster_id(cluster_id_);
   hello.mutable_hello()->set_gid(gid);
   hello.mutable_hello()->set_client(client_);
+  hello.mutable_hello()->set_proxy(proxy_);
+  hello.mutable_hello()->set_address(proxy_address_);
   link->Send(hello);
   return link;
 }

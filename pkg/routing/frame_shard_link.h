@@ -25,6 +25,8 @@ class FrameShardLinkFactory final : public ShardLinkFactory {
                         net::Intake* replies = nullptr, size_t max_read_bytes = SIZE_MAX);
   ~FrameShardLinkFactory() override;
 
+  // Before the first link. The servers tell meta that this proxy serves (shardpb::Hello).
+  void NameProxy(const std::string& proxy, const std::string& address);
   // The one that is in use: servers refuse proxies of another cluster.
   void SetCatalog(const catalog::Catalog& catalog);
   // Connects to members to which nothing is open. To be called every now and then.
@@ -48,6 +50,8 @@ class FrameShardLinkFactory final : public ShardLinkFactory {
   net::Intake* const replies_;
   const size_t max_read_bytes_;
   std::string cluster_id_;
+  std::string proxy_;
+  std::string proxy_address_;
   std::map<std::pair<uint64_t, std::string>, Member> members_;  // by group and address
 };
 

@@ -57,11 +57,9 @@ catalog::UserChange Replacement(const metapb::UsersReply& now, const std::string
   return change;
 }
 
-catalog::UserChange Removal(const catalog::User& user) {
-  catalog::UserChange change;
-  change.set_name(user.name());
+catalog::UserChange Removal(const metapb::UsersReply& now, const std::string& name) {
+  catalog::UserChange change = Replacement(now, name, "");
   change.set_remove(true);
-  change.set_version(user.version());
   return change;
 }
 

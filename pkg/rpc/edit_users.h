@@ -30,6 +30,8 @@ const catalog::User* FindUser(const metapb::UsersReply& users, std::string_view 
 // The change that creates the user, or replaces the version that `now` has.
 catalog::UserChange Replacement(const metapb::UsersReply& now, const std::string& name,
                                 const std::string& rules);
-catalog::UserChange Removal(const catalog::User& user);
+// The change that removes the user. For a missing user it has no effect, but its reply tells
+// whether the proxies have confirmed that the user is gone.
+catalog::UserChange Removal(const metapb::UsersReply& now, const std::string& name);
 
 }  // namespace kdb::rpc

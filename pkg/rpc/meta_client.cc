@@ -268,8 +268,7 @@ absl::StatusOr<metapb::UsersReply> MetaClient::ChangeUsers(
   return Run(&Stub::ChangeUsers, request, timeout);
 }
 
-absl::Status MetaClient::ConfirmUsers(
-    absl::FunctionRef<std::optional<metapb::ConfirmUsersRequest>()> next, Timeout patience) {
+absl::Status MetaClient::ConfirmUsers(NextConfirmation next, Timeout patience) {
   const std::shared_ptr<const Server> server = connections_.To(Present());
   CallContext context(calls_, std::chrono::years(1));
   StreamSteps steps(context, patience);
@@ -277,7 +276,7 @@ absl::Status MetaClient::ConfirmUsers(
   metapb::ConfirmUsersReply reply;
   bool ended = false;
   while (steps.Await()) {
-    const std::optional<metapb::ConfirmUsersRequest> request = next();
+    const std::optional<metapb::ConfirmUsersRequest> request = next(reply);
     ended = !request.has_value();
     if (ended) break;
     stream->Write(*request, &steps);

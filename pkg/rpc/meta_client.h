@@ -92,11 +92,12 @@ class MetaClient {
   absl::StatusOr<metapb::UsersReply> ListUsers(Timeout timeout);
   absl::StatusOr<metapb::UsersReply> ChangeUsers(const metapb::ChangeUsersRequest& request,
                                                  Timeout timeout);
-  // Opens one stream of ConfirmUsers, and sends each result of `next`, which may block. It returns
-  // OK when `next` has nothing, and an error when the stream fails or a reply takes longer than
-  // `patience`. The next call then tries the leader, or another server.
-  absl::Status ConfirmUsers(absl::FunctionRef<std::optional<metapb::ConfirmUsersRequest>()> next,
-                            Timeout patience);
+  // Opens one stream of ConfirmUsers, and sends each result of `next`, which gets the last reply
+  // and may block. It returns OK when `next` has nothing, and an error when the stream fails or a
+  // reply takes longer than `patience`. The next call then tries the leader, or another server.
+  using NextConfirmation = absl::FunctionRef<std::optional<metapb::ConfirmUsersRequest>(
+      const metapb::ConfirmUsersReply&)>;
+  absl::Status ConfirmUsers(NextConfirmation next, Timeout patience);
   // Any server may answer, and a follower may be behind.
   absl::StatusOr<metapb::QueryReply> Query(Timeout timeout);
   absl::StatusOr<metapb::ReportReply> Report(const metapb::ReportRequest& request, Timeout timeout);

@@ -9,6 +9,7 @@
 #include "pkg/net/bytes_field.h"
 #include "pkg/server/command_replies.h"
 #include "pkg/wire/limits.h"
+#include "pkg/wire/quarantine_refusal.h"
 
 namespace kdb::server {
 namespace {
@@ -30,10 +31,16 @@ shardpb::CommandsReply LeaderChanged(const std::string& address) {
 // A stream for which there is no replica is told so.
 class Refused final : public net::Handler {
  public:
+  explicit Refused(bool quarantined) : quarantined_(quarantined) {}
+
   absl::Status OnFrame(std::string_view) override {
+    if (quarantined_) return absl::UnavailableError(std::string(wire::kQuarantineRefusal));
     return absl::UnavailableError("this server is not a member of a group (yet)");
   }
   void OnClosed(const absl::Status&) override {}
+
+ private:
+  const bool quarantined_;
 };
 
 }  // namespace
@@ -101,7 +108,7 @@ class CommandService::Stream final : public net::Handler {
       if (!request_.has_hello())
         return absl::InvalidArgumentError("the stream did not open with a hello");
       welcome_ = true;
-      return service_.Check(request_.hello());
+      return service_.Admit(this, request_.hello());
     }
     switch (request_.kind_case()) {
       case shardpb::CommandsRequest::kWriteBatch:
@@ -214,6 +221,12 @@ void CommandService::AnnounceLeader() {
   for (Stream* stream : streams_) stream->Announce(leader);
 }
 
+void CommandService::FillReport(metapb::ReportRequest& report) const {
+  MutexLock lock(mu_);
+  for (const auto& [_, hello] : proxies_)
+    (*report.mutable_proxies())[hello.proxy()] = hello.address();
+}
+
 void CommandService::ReassureAll() {
   MutexLock lock(mu_);
   request_bytes_.Set(static_cast<double>(requests_->bytes()));
@@ -225,9 +238,10 @@ void CommandService::ReassureAll() {
   for (Stream* stream : streams_) stream->Reassure(apply_level);
 }
 
-std::unique_ptr<net::Handler> CommandService::Open(std::shared_ptr<net::Connection> connection) {
+std::unique_ptr<net::Handler> CommandService::Open(std::shared_ptr<net::Connection> connection,
+                                                   bool quarantined) {
   MutexLock lock(mu_);
-  if (replica_ == nullptr) return std::make_unique<Refused>();
+  if (replica_ == nullptr) return std::make_unique<Refused>(quarantined);
   auto stream = std::make_unique<Stream>(*this, replica_, std::move(connection));
   streams_.push_back(stream.get());
   open_streams_.Set(static_cast<double>(streams_.size()));
@@ -239,10 +253,11 @@ void CommandService::Stream::OnClosed(const absl::Status&) {
   MutexLock lock(service_.mu_);
   auto& streams = service_.streams_;
   streams.erase(std::find(streams.begin(), streams.end(), this));
+  service_.proxies_.erase(this);
   service_.open_streams_.Set(static_cast<double>(streams.size()));
 }
 
-absl::Status CommandService::Check(const shardpb::Hello& hello) const {
+absl::Status CommandService::Admit(const Stream* stream, const shardpb::Hello& hello) {
   MutexLock lock(mu_);
   if (hello.cluster_id() != cluster_id_) {
     return absl::FailedPreconditionError(fmt::format(
@@ -252,6 +267,7 @@ absl::Status CommandService::Check(const shardpb::Hello& hello) const {
     return absl::FailedPreconditionError(
         fmt::format("this server's group is {}, the stream is meant for {}", gid_, hello.gid()));
   }
+  if (!hello.proxy().empty()) proxies_.emplace(stream, hello);
   return absl::OkStatus();
 }
 

@@ -1,6 +1,7 @@
 // Command streams of proxies (proto/shard.proto), handed to the replica of this server.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -12,6 +13,7 @@
 #include "pkg/net/loop.h"
 #include "pkg/obs/metrics.h"
 #include "pkg/server/kv_replica.h"
+#include "proto/meta.pb.h"
 #include "proto/shard.pb.h"
 
 namespace kdb::server {
@@ -30,14 +32,16 @@ class CommandService {
   void Detach();
   // Leadership changed: streams are told when this replica leads no more.
   void AnnounceLeader();
+  // Adds the proxies that have a stream to a report for meta.
+  void FillReport(metapb::ReportRequest& report) const;
 
   // A proxy's new connection, on the loop; for net::Listener.
-  std::unique_ptr<net::Handler> Open(std::shared_ptr<net::Connection> connection);
+  std::unique_ptr<net::Handler> Open(std::shared_ptr<net::Connection> connection, bool quarantined);
 
  private:
   class Stream;
 
-  absl::Status Check(const shardpb::Hello& hello) const;
+  absl::Status Admit(const Stream* stream, const shardpb::Hello& hello);
   void ReassureAll();
 
   net::Loop& loop_;
@@ -52,6 +56,7 @@ class CommandService {
   std::string cluster_id_ ABSL_GUARDED_BY(mu_);
   uint64_t gid_ ABSL_GUARDED_BY(mu_) = 0;
   std::vector<Stream*> streams_ ABSL_GUARDED_BY(mu_);
+  std::map<const Stream*, shardpb::Hello> proxies_ ABSL_GUARDED_BY(mu_);  // hellos that name one
   Periodic reassure_;
 };
 

@@ -119,7 +119,9 @@ KvServer::KvServer(const KvOptions& options, const member::Environment& env,
 absl::Status KvServer::Open() {
   KDB_RETURN_IF_ERROR(copies_service_.FenceBeforeStart(catalog_.Get()));
   KDB_RETURN_IF_ERROR(ServeProbes());
-  auto commands = [this](auto connection) { return commands_.Open(std::move(connection)); };
+  auto commands = [this](auto connection) {
+    return commands_.Open(std::move(connection), !directory().Quarantined().ok());
+  };
   auto pubsub = [this](auto connection) { return pubsub_.Open(std::move(connection)); };
   KDB_RETURN_IF_ERROR(Listen(
       {&admin_service_, &backup_service_, &copies_service_, &limits_service_, &gossip_.service()},
@@ -244,11 +246,9 @@ void KvServer::OnAddressProven() {
 
 // After `kdbctl member update`, only a report brings the new address into the catalog.
 bool KvServer::MayReport(member::GroupMember& member) {
-  const member::GroupView& group = member.replica().group();
-  if (group.IsCopy()) return false;
   const std::string unproven = address_check().unproven_address();
   if (address_check().status().ok()) return true;
-  const std::optional<catalog::Member> self = group.Member(member.id());
+  const std::optional<catalog::Member> self = member.replica().group().Member(member.id());
   return self && !unproven.empty() && self->address() != unproven;
 }
 
@@ -281,7 +281,8 @@ void KvServer::StartMetaClients() {
 
 void KvServer::OnCatalog(const catalog::Catalog& catalog) {
   if (!catalog_.Update(catalog)) return;
-  meta_->Learn(rpc::MetaServersOf(catalog));
+  // Gossip may bring a copy the original's catalog, whose meta servers must get no report.
+  if (address_check().status().ok()) meta_->Learn(rpc::MetaServersOf(catalog));
   FollowCatalog();
 }
 
@@ -324,6 +325,7 @@ void KvServer::Report() {
   report.set_applied(raft.applied);
   replica.FillReport(report);
   mover_.FillReport(report);
+  commands_.FillReport(report);
   Weigh(replica.state(), /*replaying=*/raft.applied < raft.term_start, report);
   report.set_bytes(member->EngineBytes());
   const raftnode::Membership membership = replica.group().membership();

@@ -13,7 +13,7 @@ ConfirmStream* ConfirmStream::Start(Operations& operations, grpc::CallbackServer
 
 void ConfirmStream::OnReadDone(bool ok) {
   if (!ok) return End(absl::OkStatus());
-  const absl::Status status = operations_.ConfirmUsers(number_, request_);
+  const absl::Status status = operations_.ConfirmUsers(number_, request_, &reply_);
   status.ok() ? StartWrite(&reply_) : End(status);
 }
 

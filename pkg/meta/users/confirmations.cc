@@ -1,6 +1,8 @@
 #include "pkg/meta/users/confirmations.h"
 
 #include <algorithm>
+#include <iterator>
+#include <utility>
 
 namespace kdb::meta {
 
@@ -14,43 +16,89 @@ bool UserConfirmations::Record(uint64_t stream, const metapb::ConfirmUsersReques
   Proxy& proxy = proxies_[request.proxy().substr(0, kMaxText)];
   if (stream < proxy.stream) return false;
   const bool advanced = request.catalog_version() > proxy.version;
-  proxy = {stream, request.catalog_version(), request.address().substr(0, kMaxText), clock_.Now()};
+  proxy = {.stream = stream,
+           .open = true,
+           .version = request.catalog_version(),
+           .address = request.address().substr(0, kMaxText),
+           .heard = clock_.Now()};
   return advanced;
 }
 
 void UserConfirmations::CloseStream(uint64_t stream) {
   MutexLock lock(mu_);
-  std::erase_if(proxies_, [stream](const auto& named) { return named.second.stream == stream; });
+  for (auto& [_, proxy] : proxies_) {
+    if (proxy.stream != stream) continue;
+    proxy.open = false;
+    proxy.heard = clock_.Now();
+  }
+  ForgetStoppedLocked();
+}
+
+void UserConfirmations::Record(const metapb::ReportRequest& report) {
+  MutexLock lock(mu_);
+  Group& group = groups_[report.gid()];
+  if (report.term() < group.term) return;
+  group = {.term = report.term(), .heard = clock_.Now(), .proxies = {}};
+  for (const auto& named : report.proxies()) {
+    std::string name = named.first.substr(0, kMaxText);
+    proxies_.try_emplace(name,
+                         Proxy{.address = named.second.substr(0, kMaxText), .heard = group.heard});
+    group.proxies.insert(std::move(name));
+  }
+  ForgetStoppedLocked();
+}
+
+void UserConfirmations::ForgetStoppedLocked() {
+  const SteadyTime now = clock_.Now();
+  std::erase_if(groups_, [now](const auto& group) { return now - group.second.heard > kFresh; });
+  for (auto proxy = proxies_.begin(); proxy != proxies_.end();) {
+    auto names_it = [&](const auto& group) { return group.second.proxies.contains(proxy->first); };
+    const bool serves = (proxy->second.open && now - proxy->second.heard <= kFresh) ||
+                        std::ranges::any_of(groups_, names_it);
+    proxy = serves ? std::next(proxy) : proxies_.erase(proxy);
+  }
 }
 
 std::optional<SteadyTime> UserConfirmations::LastHeardBelow(uint64_t version) {
   std::optional<SteadyTime> last;
   MutexLock lock(mu_);
+  ForgetStoppedLocked();
   for (const auto& [_, proxy] : proxies_) {
     if (proxy.version < version) last = std::max(last.value_or(proxy.heard), proxy.heard);
   }
   return last;
 }
 
-void UserConfirmations::NoteRevocation(const std::string& user, uint64_t version) {
-  MutexLock lock(mu_);
-  revocations_.erase(user);
-  if (revocations_.size() == kMaxRevocations) {
-    auto version_of = [](const auto& revocation) { return revocation.second; };
-    revocations_.erase(std::ranges::min_element(revocations_, {}, version_of));
+UserConfirmations::Changes& UserConfirmations::ChangesLocked(const std::string& user) {
+  if (changes_.size() == kMaxUsers && !changes_.contains(user)) {
+    auto last = [](const auto& of) { return std::max(of.second.grant, of.second.revocation); };
+    changes_.erase(std::ranges::min_element(changes_, {}, last));
   }
-  revocations_.emplace(user, version);
+  return changes_[user];
+}
+
+void UserConfirmations::NoteGrant(const std::string& user, uint64_t version) {
+  MutexLock lock(mu_);
+  Changes& changes = ChangesLocked(user);
+  changes.grant = std::max(changes.grant, version);
+}
+
+void UserConfirmations::NoteChange(const std::string& user, uint64_t version) {
+  MutexLock lock(mu_);
+  Changes& changes = ChangesLocked(user);
+  if (version != changes.grant) changes.revocation = std::max(changes.revocation, version);
 }
 
 void UserConfirmations::Fill(metapb::UsersReply& reply, const std::set<std::string>& except) {
   MutexLock lock(mu_);
+  ForgetStoppedLocked();
   uint64_t confirmed = UINT64_MAX;
   for (const auto& [_, proxy] : proxies_) confirmed = std::min(confirmed, proxy.version);
   uint64_t newest = 0;
-  for (const auto& [user, version] : revocations_) {
-    if (version <= confirmed || except.contains(user)) continue;
+  for (const auto& [user, changes] : changes_) {
+    if (changes.revocation <= confirmed || except.contains(user)) continue;
     reply.add_unconfirmed(user);
-    newest = std::max(newest, version);
+    newest = std::max(newest, changes.revocation);
   }
   for (const auto& [_, proxy] : proxies_) {
     if (reply.late_proxies_size() == kMaxNamedProxies) break;

@@ -73,20 +73,22 @@ bool IsRevocation(const catalog::User* before, const catalog::UserChange& change
   return !had.has_value() || !has.has_value() || acl::Revokes(*had, *has);
 }
 
-// Returns the users that only got grants. A change that has no effect and an outdated version
-// repeats a call whose outcome was lost. Its kind is unknown, so it counts as a revocation.
-std::set<std::string> NoteRevocations(const catalog::Catalog& catalog,
-                                      const metalog::ChangeUsers& command, uint64_t version,
-                                      UserConfirmations& confirmations) {
+// Returns the users that only got grants. A change without effect stands for the user's last one,
+// which another leader may have made. So a repeated command checks the proxies again.
+std::set<std::string> NoteChanges(const catalog::Catalog& catalog,
+                                  const metalog::ChangeUsers& command, uint64_t version,
+                                  UserConfirmations& confirmations) {
   std::set<std::string> granted;
   for (const catalog::UserChange& change : command.changes()) {
     const auto found = std::ranges::find(catalog.users(), change.name(), &catalog::User::name);
     const catalog::User* before = found == catalog.users().end() ? nullptr : &*found;
-    const bool has_effect = HasEffect(change, before);
-    if (has_effect && !IsRevocation(before, change)) {
+    if (!HasEffect(change, before)) {
+      confirmations.NoteChange(change.name(), before == nullptr ? version : before->version());
+    } else if (IsRevocation(before, change)) {
+      confirmations.NoteChange(change.name(), version);
+    } else {
+      confirmations.NoteGrant(change.name(), version);
       granted.insert(change.name());
-    } else if (has_effect || change.version() != (before == nullptr ? 0 : before->version())) {
-      confirmations.NoteRevocation(change.name(), version);
     }
   }
   return granted;
@@ -120,8 +122,14 @@ absl::Status Operations::ChangeUsers(const metapb::ChangeUsersRequest& request, 
   }
   KDB_ASSIGN_OR_RETURN(const uint64_t version, log_.Propose(command, deadline));
   const std::set<std::string> granted =
-      NoteRevocations(state->catalog(), command.change_users(), version, confirmations_);
+      NoteChanges(state->catalog(), command.change_users(), version, confirmations_);
   KDB_RETURN_IF_ERROR(AwaitProxies(version, deadline));
+  const SteadyTime hears_since = reports_.proxies.HearsSince(log_.leadership().term);
+  if (deadline < hears_since + options_.await_proxies && std::ssize(granted) < changes.size()) {
+    return absl::UnavailableError(
+        "the change is stored, but meta's new leader may not know every proxy yet; repeat the "
+        "command");
+  }
   FillUsers(hub_.Latest()->catalog(), reply);
   confirmations_.Fill(*reply, granted);
   return absl::OkStatus();
@@ -146,9 +154,11 @@ absl::Status Operations::AwaitProxies(uint64_t version, SteadyTime deadline) {
 
 uint64_t Operations::OpenConfirmations() { return confirmations_.OpenStream(); }
 
-absl::Status Operations::ConfirmUsers(uint64_t stream, const metapb::ConfirmUsersRequest& request) {
+absl::Status Operations::ConfirmUsers(uint64_t stream, const metapb::ConfirmUsersRequest& request,
+                                      metapb::ConfirmUsersReply* reply) {
   KDB_RETURN_IF_ERROR(Admit(request.cluster_id()));
   if (confirmations_.Record(stream, request)) hub_.Poke();
+  reply->set_catalog_version(hub_.Latest()->catalog().version());
   return absl::OkStatus();
 }
 

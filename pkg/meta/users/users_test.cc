@@ -137,10 +137,13 @@ TEST(UserCallsTest, OnlyARevocationThatAServingProxyLacksIsUnconfirmed) {
   request.set_address("late:6379");
   request.set_catalog_version(cluster.Catalog().version());
   int answered = -1;
-  auto next = [&]() -> std::optional<metapb::ConfirmUsersRequest> {
+  auto next =
+      [&](const metapb::ConfirmUsersReply& reply) -> std::optional<metapb::ConfirmUsersRequest> {
     if (++answered == 1) {
+      EXPECT_EQ(reply.catalog_version(), cluster.Catalog().version());
       EXPECT_EQ(confirmed("on +get"), absl::OkStatus());
       EXPECT_EQ(confirmed("on +get +set"), absl::OkStatus());
+      EXPECT_EQ(confirmed("on +get +set"), absl::OkStatus()) << "a repeated grant";
       EXPECT_THAT(confirmed("on +get").ToString(), ::testing::ContainsRegex("stored.*late:6379"));
       EXPECT_EQ(confirmed("on +get +del"), absl::OkStatus());
       EXPECT_FALSE(confirmed("on +get +del").ok()) << "a repeated call, while -set is unconfirmed";

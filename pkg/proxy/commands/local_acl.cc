@@ -70,10 +70,12 @@ void AclDelUser(LocalCall& call) {
   auto removed = std::make_shared<size_t>(0);  // from the edit to the reply
   auto edit = [names = std::move(names), removed](const metapb::UsersReply& now) {
     rpc::UserChanges changes;
-    for (const catalog::User& user : now.users()) {
-      if (names.contains(user.name())) changes.push_back(rpc::Removal(user));
+    *removed = 0;
+    for (const std::string& name : names) {
+      if (!acl::CheckUserName(name).ok()) continue;
+      changes.push_back(rpc::Removal(now, name));
+      if (rpc::FindUser(now, name) != nullptr) ++*removed;
     }
-    *removed = changes.size();
     return changes;
   };
   EditUsers(call, {call.args.begin() + 2, call.args.end()}, std::move(edit),
