@@ -12,11 +12,15 @@
 namespace kdb {
 namespace {
 
+// Generated passwords may begin with any sign, but have no spaces. Comments usually have some.
 bool IsCommentLine(std::string_view line, bool alone) {
   const std::string_view word = line.substr(0, line.find_first_of(" \t"));
   const bool is_marker = std::ranges::all_of(word, absl::ascii_ispunct);
-  if (!alone) return is_marker || word.starts_with('#');
-  return is_marker && (word != line || word.find_first_not_of("#-") == std::string_view::npos);
+  if (word != line) {
+    return is_marker || word.starts_with('#') || word.starts_with(';') || word.starts_with("//");
+  }
+  if (alone) return word.find_first_not_of("#-") == std::string_view::npos;
+  return is_marker || word.starts_with('#');
 }
 
 bool IsBase64Text(std::string_view text) {
@@ -35,6 +39,10 @@ bool EndsWrappedBase64(std::string_view previous, std::string_view line) {
 
 absl::StatusOr<PasswordLines> ParsePasswordLines(std::string_view content) {
   KDB_ASSIGN_OR_RETURN(const std::string_view text, TextOf(content));
+  if (text.find('\0') != std::string_view::npos) {
+    return absl::InvalidArgumentError(
+        "it has NUL bytes, as a crash may leave them; write it again");
+  }
   const std::vector<std::string_view> lines = LinesOf(text);
   const bool alone = std::ranges::count(lines, false, [](std::string_view line) {
                        return Trim(line).empty();
@@ -48,7 +56,8 @@ absl::StatusOr<PasswordLines> ParsePasswordLines(std::string_view content) {
     if (IsCommentLine(line, alone)) {
       if (alone) {
         return absl::InvalidArgumentError(
-            "it has no password: its only line looks like a comment; choose another password");
+            "it has no password: its only line looks like a comment; add the password, or choose "
+            "one that begins with a letter or digit");
       }
       comments.push_back(i + 1);
     } else if (i > 0 && EndsWrappedBase64(Trim(lines[i - 1]), line)) {

@@ -16,8 +16,8 @@ std::vector<std::string> PasswordsOfText(const std::string& content) {
 }
 
 TEST(PasswordLinesTest, CommentsAndSeparatorsAreLeftOut) {
-  for (const std::string line :
-       {"#", "# Managed by a tool", "#old", "  # note", "---", "; note", "// note", "====", "{"}) {
+  for (const std::string line : {"#", "# Managed by a tool", "#old", "  # note", "---", "; note",
+                                 "// note", "====", "{", ";a note", "//a note"}) {
     EXPECT_THAT(PasswordsOfText(line + "\r\nnew\r\n"), ElementsAre("new")) << line;
     EXPECT_THAT(PasswordsOfText("new\n" + line), ElementsAre("new")) << line;
   }
@@ -35,13 +35,14 @@ TEST(PasswordLinesTest, PunctuationWithinAPasswordStays) {
 }
 
 TEST(PasswordLinesTest, TheOnlyLineMayBeginWithAHash) {
-  for (const std::string password : {"#k3x9", "#!$%^&*", "!!!", "#two words"}) {
+  for (const std::string password : {"#k3x9", "#!$%^&*", "!!!", "!two words"}) {
     EXPECT_THAT(PasswordsOfText("\n" + password + "\n \n"), ElementsAre(password));
   }
 }
 
 TEST(PasswordLinesTest, AHeaderAloneIsRefused) {
-  for (const char* content : {"#", "# Managed by a tool\n\n", "---\n", "; note", "// note"}) {
+  for (const char* content : {"#", "# Managed by a tool\n\n", "#Managed by a tool\n\n", "---\n",
+                              "; note", ";a note", "// note", "//a note"}) {
     EXPECT_THAT(ParsePasswordLines(content).status().ToString(),
                 HasSubstr("its only line looks like a comment"))
         << content;
@@ -49,6 +50,13 @@ TEST(PasswordLinesTest, AHeaderAloneIsRefused) {
   EXPECT_THAT(ParsePasswordLines("# header\n#k3x9\n").status().ToString(),
               HasSubstr("has no password: comments are ignored (line 1, 2)"));
   EXPECT_EQ(ParsePasswordLines(" \n").status().message(), "it has no password");
+}
+
+TEST(PasswordLinesTest, AFileThatACrashFilledWithZerosIsRefused) {
+  for (const std::string start : {"", "whole\n", "half"}) {
+    EXPECT_THAT(ParsePasswordLines(start + std::string(8, '\0')).status().ToString(),
+                HasSubstr("NUL bytes"));
+  }
 }
 
 TEST(PasswordLinesTest, TheShortEndOfWrappedBase64IsLeftOut) {
