@@ -14,14 +14,16 @@ User ParseOwnRules(std::string_view rules) {
   return *std::move(user);
 }
 
-// `marked` uses the file, but that cannot be stored yet. Returns what 0.10.0 would have stored.
+bool LacksFile(const EditContext& edit) { return edit.file.has_value() && edit.file->empty(); }
+
+// `marked` uses the file, but that cannot be stored yet. A copy of the file's passwords would stay
+// valid after they have left the file.
 absl::StatusOr<User> WithoutFileMark(User marked, const User& before, const EditContext& edit) {
-  if (before.nopass()) return WithPasswords(marked, {});
-  if (edit.file.has_value()) return WithPasswords(marked, *edit.file);
+  if (before.nopass() || LacksFile(edit)) return WithPasswords(marked, {});
   if (marked.enabled()) {
     return absl::FailedPreconditionError(
-        "until the upgrade is finalized, a redefined default cannot use the password-file: add "
-        ">PASSWORD, nopass or off, or run kdbctl upgrade finalize");
+        "until the upgrade is finalized, a redefined default cannot use the password-file: run "
+        "kdbctl upgrade finalize, or give the user its own password with resetpass >PASSWORD");
   }
   marked.Mark(FileMark::kNone);
   return marked;
@@ -39,6 +41,13 @@ absl::StatusOr<User> EditDefault(const User& before, Args rules, const EditConte
     if (edit.file.has_value()) user = WithPasswords(user, *edit.file);
   }
   KDB_RETURN_IF_ERROR(user.Apply(rules, redis_error));
+  // An `off` from before the finalization has lost the mark.
+  const bool turned_on = !before.enabled() && user.enabled();
+  if (turned_on && !LacksFile(edit) && !user.nopass() && user.hashes().empty()) {
+    return absl::FailedPreconditionError(
+        "the user default has no password, so nobody could log in: add >PASSWORD, or run kdbctl "
+        "user delete default to use the password-file again");
+  }
   if (!user.nopass()) return user;
   if (edit.finalized) {
     user.Mark(FileMark::kIgnoresFile);

@@ -1,8 +1,8 @@
 // The user "default", whose passwords may be in the proxies' password files.
 //
 // 0.10.0 stores no mark. At the first ACL SETUSER of that user, it copies the passwords of the
-// proxy's file into the rules, or nopass if the proxy has no file. This release does the same until
-// the upgrade is finalized. So a nopass without a mark may be a copy, and does not override a file.
+// proxy's file into the rules, or nopass if the proxy has no file. Until the upgrade is finalized,
+// this release stores that nopass too. So a nopass without a mark does not override a file.
 #pragma once
 
 #include <optional>

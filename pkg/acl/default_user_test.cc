@@ -57,10 +57,14 @@ TEST(DefaultUserTest, OnlyANopassThatIsNoCopyOverridesTheFile) {
   EXPECT_EQ(Edited(open, ">own", kTool)->mark(), FileMark::kNone);
 }
 
-TEST(DefaultUserTest, BeforeTheFinalizationItStoresWhatThePreviousReleaseWould) {
+TEST(DefaultUserTest, BeforeTheFinalizationItStoresNoMarkAndNoCopyOfAPassword) {
   const std::string rights = "~* &* +@all -flushall";
-  EXPECT_EQ(Edited("", "-flushall", Unfinalized(kProxyWithFile))->Text(),
-            "on sanitize-payload #" + HashPassword("file") + " " + rights);
+  EXPECT_TRUE(
+      absl::IsFailedPrecondition(Edited("", "-flushall", Unfinalized(kProxyWithFile)).status()));
+  EXPECT_EQ(Edited("", "off", Unfinalized(kProxyWithFile))->Text(),
+            "off sanitize-payload ~* &* +@all");
+  EXPECT_EQ(Edited("", "-flushall resetpass >own", Unfinalized(kProxyWithFile))->Text(),
+            "on sanitize-payload #" + HashPassword("own") + " " + rights);
   const std::string copied = Edited("", "-flushall", Unfinalized(kProxyWithoutFile))->Text();
   EXPECT_EQ(copied, "on nopass sanitize-payload " + rights);
   EXPECT_EQ(Edited(copied, "on", Unfinalized(kProxyWithFile))->Text(), copied);
@@ -68,6 +72,15 @@ TEST(DefaultUserTest, BeforeTheFinalizationItStoresWhatThePreviousReleaseWould) 
   EXPECT_TRUE(absl::IsFailedPrecondition(Edited("", "-flushall", Unfinalized(kTool)).status()));
   EXPECT_TRUE(
       absl::IsFailedPrecondition(Edited("", "nopass", Unfinalized(kProxyWithFile)).status()));
+}
+
+TEST(DefaultUserTest, AUserThatHasLostTheFileIsNotTurnedOnWithoutAPassword) {
+  const std::string off = Edited("", "off", Unfinalized(kTool))->Text();
+  for (const EditContext& edit : {Unfinalized(kTool), kTool, kProxyWithFile}) {
+    EXPECT_THAT(Edited(off, "on", edit).status().ToString(),
+                ::testing::HasSubstr("kdbctl user delete default"));
+    EXPECT_TRUE(Edited(off, "on >own", edit).ok());
+  }
 }
 
 TEST(DefaultUserTest, OnlyTheStoredRulesOfDefaultHaveAMark) {
