@@ -171,7 +171,9 @@ size_t Connection::RunRequests(std::string_view data) {
   offered_bytes_ = 0;
   has_requests_ = false;
   while (!ended_ && !closed_ && used < data.size() && MayRun()) {
-    parser_.set_authenticated(session_.info().authenticated);
+    const ClientInfo& client = session_.info();
+    parser_.set_authenticated(client.authenticated ||
+                              thread_.context().users.IsOpen(*client.login.account));
     switch (Parse(data.substr(used))) {
       case resp::RequestParser::Outcome::kNeedMore:
         wide_ = parser_.arguments_wanted() >= kWideArguments;

@@ -108,7 +108,9 @@ void Session::Start(const resp::Args& args) {
     }
     info_.admitted = info_.authenticated;
   }
-  if (!info_.authenticated && (command->flags & redis::kNoAuth) == 0) {
+  // As in Redis, a client that has not logged in is served only while "default" is open.
+  if (!info_.authenticated && (command->flags & redis::kNoAuth) == 0 &&
+      !thread_.context().users.IsOpen(*info_.login.account)) {
     return Reject(command, kNoAuth);
   }
   if (restricted()) {

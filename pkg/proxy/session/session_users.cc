@@ -50,8 +50,8 @@ bool Session::FollowUsers() {
   if (provisional && login.account->built_in()) {
     info_.authenticated = account->uses_file ? info_.authenticated && account->user.enabled()
                                              : account->user.Accepts(login.early_hash);
+    info_.authenticated |= users.IsOpen(*account);
   }
-  info_.authenticated |= users.IsOpen(*account);
   login.account = std::move(account);
   return ReviewPermissions() && !closed_;
 }
