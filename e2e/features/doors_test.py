@@ -6,7 +6,7 @@ import shutil
 import subprocess
 
 from e2e.harness import Skip, missing, namespaces, run
-from e2e.harness.cluster import Cluster, Failure, free_ports
+from e2e.harness.cluster import Cluster, Failure, free_ports, wait_for
 from e2e.harness.deployment import Deployment, kill, start
 from e2e.harness.standalone import Standalone
 from e2e.harness.two_groups import OK, expect
@@ -50,18 +50,25 @@ def open_to_others(directory):
 
 
 def standalone(test, port):
-    # This kdb-backup first knocks at the port that it is to import through.
+    # This kdb-backup first knocks at the port that it is to import through, and at meta's.
     programs = test.work / "programs"
     programs.mkdir()
     for name in ("kdb-meta", "kdb-kv", "kdb-proxy"):
         (programs / name).symlink_to(test.build / "bin" / name)
-    (programs / "kdb-backup").write_text(f'#!/bin/sh\nredis-cli -p "${{2##*:}}" dbsize\nexec "{test.build}/bin/kdb-backup" "$@"\n')
+    (programs / "kdb-backup").write_text(f"""#!/bin/sh
+port=${{2##*:}}
+redis-cli -p "$port" dbsize
+"{test.build}/bin/kdbctl" --meta 127.0.0.1:$((port + 10)) user list && echo "root got in"
+setpriv --reuid 65534 "{test.build}/bin/kdbctl" --meta 127.0.0.1:$((port + 10)) --timeout 1 user list
+exec "{test.build}/bin/kdb-backup" "$@"
+""")
     (programs / "kdb-backup").chmod(0o755)
     (test.work / "node").mkdir()
     (test.work / "node/dump.rdb").write_bytes(ONE_STRING)
 
     with Standalone(test, "node", port, "--binaries", programs, env={"KDB_PASSWORD": PASSWORD}) as node:
-        expect_in("a client during the import", node.output(), "NOAUTH")
+        for part in ("NOAUTH", "root got in", "only root and its own user"):
+            expect_in("the callers during the import", node.output(), part)
         expect("the imported key", node.run(["AUTH", PASSWORD], ["GET", "old"]), [OK, b"data"])
         try_standalone(test, node)
         expect("the new files that are open to others", open_to_others(node.dir), [node.dir / "dump.rdb"])
@@ -72,6 +79,12 @@ def standalone(test, port):
     with Standalone(test, "node", port, env={"KDB_PASSWORD": PASSWORD}) as node:
         try_standalone(test, node)
         expect("the mode of the directory that the user chose", node.dir.stat().st_mode & 0o777, 0o755)
+        with node.client() as admin, node.client() as idle:
+            expect("a login", admin.run("AUTH", PASSWORD), OK)
+            expect("without a login", idle.run("GET", "old")[:7], b"-NOAUTH")
+            for rule, reply in (("nopass", b"data"), (">" + PASSWORD, b"-NOAUTH")):
+                expect(f"the rule {rule}", admin.run("ACL", "SETUSER", "default", rule), OK)
+                expect(f"without a login, after {rule}", idle.run("GET", "old")[:7], reply)
 
 
 def demo(test):
@@ -81,6 +94,25 @@ def demo(test):
 
         try_doors(test, cluster.dir, "", client=ports(0), kv_api=ports(10), meta=ports(20, 21, 22), kv=ports(30, 31, 32),
                   http=ports(40, 50, 51, 52, 60, 61, 62))
+
+
+def user_namespace(test, port):
+    """In this namespace, the server's own user has the same number as all users outside."""
+    wrapper = ["unshare", "--map-user=65534", "--map-group=65534"]
+    if output_of(*wrapper, "id", "-u") != "65534":
+        print("left out: a server in a user namespace, which this machine does not allow")
+        return
+    log, address = test.work / "mapped.log", f"127.0.0.1:{port}"
+    argv = [*wrapper, test.build / "bin/kdb-meta", f"--data-dir={test.work}/mapped", f"--listen={address}", "--admin-listen=127.0.0.1:0"]
+    with log.open("w") as output, subprocess.Popen(argv, stdout=output, stderr=output) as server:
+        def is_refused():
+            output_of(test.build / "bin/kdbctl", "--meta", address, "--timeout", 1, "status", cwd="/", **STRANGER)
+            return "like everybody outside this user namespace" in log.read_text()
+
+        try:
+            wait_for("the refusal of a user outside the namespace", is_refused, 30)
+        finally:
+            server.kill()
 
 
 def ask_from_outside(port, *command):
@@ -148,6 +180,7 @@ def doors(test):
     port = free_ports(1)
     standalone(test, port)
     demo(test)
+    user_namespace(test, port)
     protected_standalone(test, port)
     public_cluster(test, port)
 

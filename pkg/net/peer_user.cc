@@ -1,13 +1,17 @@
 #include "pkg/net/peer_user.h"
 
+#include <fcntl.h>
 #include <fmt/format.h>
 #include <linux/inet_diag.h>
 #include <linux/netlink.h>
+#include <linux/nsfs.h>
 #include <linux/sock_diag.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include <array>
+#include <cerrno>
 #include <cstdint>
 #include <cstring>
 #include <fstream>
@@ -28,9 +32,28 @@ absl::Status NoSuchSocket() {
 
 absl::Status PeerHasClosed() { return absl::CancelledError("the caller has closed its socket"); }
 
+// A user namespace shows all users that it does not map as one, usually 65534. They can connect
+// only if the network belongs to an outer namespace, which the kernel then refuses to return.
+bool StandsForUnmappedUsers(uid_t user) {
+  uid_t unmapped = 65534;
+  std::ifstream("/proc/sys/kernel/overflowuid") >> unmapped;
+  if (user != unmapped) return false;
+  const int network = ::open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC);
+  if (network < 0) return false;
+  const int owner = ::ioctl(network, NS_GET_USERNS);
+  const bool is_outer = owner < 0 && errno == EPERM;
+  if (owner >= 0) ::close(owner);
+  ::close(network);
+  return is_outer;
+}
+
 // The kernel shows a closed socket without an inode, and as if it belonged to root.
 absl::StatusOr<uid_t> OwnerOfSocket(uid_t user, uint64_t inode) {
   if (inode == 0) return PeerHasClosed();
+  if (StandsForUnmappedUsers(user)) {
+    return absl::FailedPreconditionError(fmt::format(
+        "the caller shows as user {}, like everybody outside this user namespace", user));
+  }
   return user;
 }
 

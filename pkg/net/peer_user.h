@@ -13,6 +13,7 @@ namespace kdb::net {
 // Returns the user who owns the peer's socket. It asks the kernel, which takes some microseconds.
 // CANCELLED: the peer has closed its socket, which then has no owner. NOT_FOUND: the peer is in
 // another network namespace or behind an address translation, or the kernel does not list sockets.
+// FAILED_PRECONDITION: this user namespace cannot tell the owner from the users outside it.
 absl::StatusOr<uid_t> PeerUser(int fd);
 
 // The same answer for the socket from `source` to `target`, out of the text of /proc/net/tcp or
