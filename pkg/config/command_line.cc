@@ -200,7 +200,9 @@ std::string ExplainWord(const CLI::App& command, const std::string& word) {
     if (std::ranges::count(flags, flag) > 0) {
       return fmt::format("{} is misplaced: write it right after {}", flag, FullName(command));
     }
-    return fmt::format("unknown option {}{}", flag, DidYouMean(flag, flags));
+    std::string hint = DidYouMean(flag, flags);
+    if (hint.empty() && !flag.starts_with("--")) hint = " (if it is an argument, put -- before it)";
+    return fmt::format("unknown option {}{}", flag, hint);
   }
   const std::vector<std::string> commands = CommandNames(command);
   if (commands.empty()) return fmt::format("unexpected argument '{}'", word);

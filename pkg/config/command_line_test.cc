@@ -72,6 +72,7 @@ TEST_F(CommandLineTest, ATypoGetsTheNearestName) {
             "unknown option --wiat (did you mean --wait?); see tool remove --help");
   EXPECT_THAT(Output("remove --timout 5s 1"), HasSubstr("did you mean --timeout?"));
   EXPECT_THAT(Output("status --hiden"), HasSubstr("unknown option --hiden; see"));
+  EXPECT_THAT(Output("status -flushall"), HasSubstr("if it is an argument, put -- before it"));
 }
 
 TEST_F(CommandLineTest, OtherErrorsNameTheirCause) {
