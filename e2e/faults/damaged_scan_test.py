@@ -42,6 +42,8 @@ def damaged_scan(test: Test) -> None:
             names = client.run("KEYS", "*")
         if isinstance(names, list):
             raise Failure(f"KEYS returned {len(names)} of {KEYS + MORE_KEYS} names, and no error")
+        if b"has damaged data" not in names:
+            raise Failure(f"the error of KEYS does not name the damage: {names!r}")
         await_quarantine(server)
         if second.name not in server.log.read_text():
             raise Failure(f"{server.log} does not name {second.name}")

@@ -12,6 +12,7 @@ namespace kdb::routing {
 struct GroupView {
   bool has_leader = false;   // that serves: its level is known, and not below the floor
   bool below_floor = false;  // a leader answers, but its level is below shard::kFloor
+  bool damaged = false;      // since a leader last answered, a member has reported its quarantine
   uint32_t level = 0;
   int64_t log_time_ms = 0;  // now, or a little earlier; 0: not known
 

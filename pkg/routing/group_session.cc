@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "pkg/routing/router_errors.h"
+#include "pkg/wire/quarantine_refusal.h"
 
 namespace kdb::routing {
 namespace {
@@ -216,6 +217,7 @@ void GroupSession::Connect() {
 // A read that needs more memory than a server has would kill one member after the other. Neither a
 // silent member nor one that was never reached has died of it.
 void GroupSession::OnBroken(const absl::Status& why) {
+  if (std::string(why.message()) == wire::kQuarantineRefusal) met_quarantine_ = true;
   std::vector<OpPtr> suspects;
   if ((greeted_ || leader_.confirmed()) && !absl::IsDeadlineExceeded(why)) {
     for (ReadWindow& window : reads_) {
@@ -244,6 +246,7 @@ bool GroupSession::AnyOutstanding() const {
 }
 
 void GroupSession::NoteAnswer() {
+  if (leader_.confirmed()) met_quarantine_ = false;
   leader_.Answered(AnyOutstanding());
   listener_.WantFlush();
 }

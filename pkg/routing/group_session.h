@@ -76,6 +76,7 @@ class GroupSession final : private ShardLinkHandler {
   GroupView View() const {
     return {.has_leader = leader_.confirmed() && ReachedFloor(),
             .below_floor = leader_.confirmed() && !ReachedFloor(),
+            .damaged = met_quarantine_,
             .level = apply_level_,
             .log_time_ms = log_time_.At(clock_.Monotonic())};
   }
@@ -188,7 +189,8 @@ class GroupSession final : private ShardLinkHandler {
   LogTimeEstimate log_time_;
   uint32_t apply_level_ = 0;  // the highest that a member has told
   bool asking_level_ = false;
-  bool greeted_ = false;  // the member on this link has told its level, so it was running
+  bool greeted_ = false;         // the member on this link has told its level, so it was running
+  bool met_quarantine_ = false;  // since a leader last answered
 
   uint64_t open_request_ = 0;
   bool opening_ = false;

@@ -78,6 +78,10 @@ std::string BelowFloorText(uint64_t gid, uint32_t level) {
                      std::string(shard::CheckFloor(gid, level).message()));
 }
 
+std::string DamageNote(uint64_t gid) {
+  return fmt::format(". A member of shard group {} has damaged data: run kdbctl status", gid);
+}
+
 std::string LateText(std::string_view where, uint64_t gid, Clock::Duration deadline) {
   return fmt::format(
       "TIMEOUT the command for {} reached shard group {} after its deadline of {:g} s; "

@@ -21,6 +21,8 @@ std::string Whereabouts(const ShardOp& op, uint64_t gid);
 std::string TimeoutText(Awaited awaited, std::string_view where, Clock::Duration deadline);
 // The op has waited in vain for a group below the floor. It names the upgrade step.
 std::string BelowFloorText(uint64_t gid, uint32_t level);
+// Ends the text of an op that has waited in vain for a group with a quarantined member.
+std::string DamageNote(uint64_t gid);
 // The group was there, but the command came to it after its deadline.
 std::string LateText(std::string_view where, uint64_t gid, Clock::Duration deadline);
 // Sent, and no answer came.

@@ -3,6 +3,7 @@
 
 #include "pkg/redis/table/limit_rows.h"
 #include "pkg/routing/router_fixture_test.h"
+#include "pkg/wire/quarantine_refusal.h"
 
 namespace kdb::routing {
 namespace {
@@ -185,6 +186,27 @@ TEST_F(RouterSession, TriesTheOtherMembersQuicklyWhenTheLeaderIsGone) {
     tried.push_back(links_.Of(1)->address);
   }
   EXPECT_THAT(tried, ElementsAre("1b", "1c", "1a", "1b", "1c", "1a"));
+}
+
+TEST_F(RouterSession, ATimeoutNamesAQuarantinedMemberUntilALeaderAnswers) {
+  ScriptedLink& link = Ready();
+  Send("incr n");
+  Send("get other");
+  Settle();
+  link.handler.OnBroken(absl::UnavailableError(std::string(wire::kQuarantineRefusal)));
+  RunFor(11'000 * kMs);
+  const auto names_damage = HasSubstr("A member of shard group 1 has damaged data");
+  EXPECT_THAT(TakeReplies(), ElementsAre(names_damage, names_damage));
+
+  Send("incr n");
+  const auto has_write = [this] {
+    return links_.Of(1) != nullptr && !links_.Of(1)->writes.empty();
+  };
+  for (int i = 0; i < 500 && !has_write(); ++i) RunFor(10 * kMs);
+  ASSERT_TRUE(has_write());
+  links_.Of(1)->Refused(0, BatchCode::kBusy);
+  RunFor(11'000 * kMs);
+  EXPECT_THAT(TakeReplies(), ElementsAre(::testing::Not(names_damage)));
 }
 
 TEST_F(RouterSession, LeavesALeaderThatDoesNotAnswer) {

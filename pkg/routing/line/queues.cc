@@ -97,7 +97,8 @@ std::string Queues::TimeoutTextOf(const Need& need) const {
   const GroupView view = groups_.ViewOf(need.queue.gid);
   if (view.below_floor) return BelowFloorText(need.queue.gid, view.level);
   return TimeoutText(view.has_leader ? Awaited::kEntry : Awaited::kLeader,
-                     fmt::format("slot {}", need.slot), options_.deadline);
+                     fmt::format("slot {}", need.slot), options_.deadline) +
+         (view.damaged ? DamageNote(need.queue.gid) : "");
 }
 
 }  // namespace kdb::routing

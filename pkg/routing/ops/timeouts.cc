@@ -55,17 +55,16 @@ Awaited AwaitedBy(const ShardOp& op, const SlotRoutes& routes, const Groups& gro
   return op.place == Place::kTurn ? Awaited::kTurn : last;
 }
 
-// Returns a group below the floor that the op needs, or 0. An op that strays may need any group.
-uint64_t NeededGroupBelowFloor(const ShardOp& op, const SlotRoutes& routes, const Groups& groups) {
-  if (op.gid != 0) return groups.ViewOf(op.gid).below_floor ? op.gid : 0;
-  auto is_below = [&](shard::Slot slot) {
-    return groups.ViewOf(routes[slot].owner.gid).below_floor;
-  };
+// Returns a group in this `state` that the op needs, or 0. An op that strays may need any group.
+uint64_t NeededGroup(bool GroupView::*state, const ShardOp& op, const SlotRoutes& routes,
+                     const Groups& groups) {
+  if (op.gid != 0) return groups.ViewOf(op.gid).*state ? op.gid : 0;
+  auto has_state = [&](shard::Slot slot) { return groups.ViewOf(routes[slot].owner.gid).*state; };
   for (const shard::Slot slot : op.slots) {
-    if (is_below(slot)) return routes[slot].owner.gid;
+    if (has_state(slot)) return routes[slot].owner.gid;
   }
   for (shard::Slot slot = 0; op.crossing == Crossing::kStrays && slot < shard::kSlots; ++slot) {
-    if (is_below(slot)) return routes[slot].owner.gid;
+    if (has_state(slot)) return routes[slot].owner.gid;
   }
   return 0;
 }
@@ -75,16 +74,18 @@ uint64_t NeededGroupBelowFloor(const ShardOp& op, const SlotRoutes& routes, cons
 Reply TimeoutReply(const ShardOp& op, const SlotRoutes& routes, const Groups& groups,
                    Clock::Duration deadline) {
   const std::string where = Whereabouts(op, op.gid);
+  const uint64_t damaged = NeededGroup(&GroupView::damaged, op, routes, groups);
+  const std::string note = damaged == 0 ? "" : DamageNote(damaged);
   const bool changes_keys = op.changes_keys() && !(KDB_MUTANT(group_read_is_never_unknown) &&
                                                    op.command->pop == redis::Pop::kStreamGroup);
   if (changes_keys && (op.in_doubt || (op.batch() != nullptr && op.batch()->doubts > 0))) {
-    return Reply::Error(ReplyKind::kUnknown, UnansweredText(where, deadline));
+    return Reply::Error(ReplyKind::kUnknown, UnansweredText(where, deadline) + note);
   }
-  if (const uint64_t gid = NeededGroupBelowFloor(op, routes, groups); gid != 0) {
+  if (const uint64_t gid = NeededGroup(&GroupView::below_floor, op, routes, groups); gid != 0) {
     return Reply::Error(ReplyKind::kTimeout, BelowFloorText(gid, groups.ViewOf(gid).level));
   }
   return Reply::Error(ReplyKind::kTimeout,
-                      TimeoutText(AwaitedBy(op, routes, groups), where, deadline));
+                      TimeoutText(AwaitedBy(op, routes, groups), where, deadline) + note);
 }
 
 }  // namespace kdb::routing
