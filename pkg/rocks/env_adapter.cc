@@ -13,6 +13,7 @@
 
 #include "pkg/base/mutex.h"
 #include "pkg/base/status.h"
+#include "pkg/rocks/ingestion.h"
 #include "pkg/rocks/manifest_tail.h"
 #include "pkg/rocks/table_read_check.h"
 #include "pkg/storage/table_damage.h"
@@ -418,6 +419,7 @@ IOStatus EnvAdapter::DeleteDir(const std::string& dir, const IOOptions&, IODebug
 }
 
 IOStatus EnvAdapter::DeleteFile(const std::string& path, const IOOptions&, IODebugContext*) {
+  if (IsKeptForIngestion(path)) return IOStatus::Busy("the MANIFEST may name this table");
   // RocksDB may hold its mutex here, so the check is not retried. A later purge tries again.
   const absl::Status unused = CheckNotCurrentManifest(fs_, path);
   return ToRocks(unused.ok() ? fs_.Remove(path) : unused);
@@ -443,7 +445,12 @@ IOStatus EnvAdapter::RenameFile(const std::string& from, const std::string& to, 
 
 IOStatus EnvAdapter::LinkFile(const std::string& from, const std::string& to, const IOOptions&,
                               IODebugContext*) {
-  return ToRocks(fs_.HardLink(from, to));
+  const absl::Status linked = fs_.HardLink(from, to);
+  // A file system without hard links answers EPERM or EOPNOTSUPP. RocksDB then copies the file.
+  if (absl::IsPermissionDenied(linked) || absl::IsUnknown(linked)) {
+    return IOStatus::NotSupported(linked.ToString());
+  }
+  return ToRocks(linked);
 }
 
 IOStatus EnvAdapter::LockFile(const std::string& path, const IOOptions&, rocksdb::FileLock** lock,

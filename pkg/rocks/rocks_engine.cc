@@ -20,6 +20,7 @@
 #include "pkg/rocks/file_checksum.h"
 #include "pkg/rocks/flush_tracker.h"
 #include "pkg/rocks/flusher.h"
+#include "pkg/rocks/ingestion.h"
 #include "pkg/rocks/manifest_tail.h"
 #include "pkg/rocks/rocks_batch.h"
 #include "pkg/rocks/rocks_copy.h"
@@ -84,6 +85,7 @@ class RocksEngine final : public storage::Engine {
     if (status.ok()) flusher_.emplace(*db, flushes_, /*patient=*/patience_ != nullptr);
     if (status.ok()) status = LoadTables();
     KDB_RETURN_IF_ERROR(FromRocks(status));
+    KDB_RETURN_IF_ERROR(RemoveIncomingTable(fs_, dir_));
     metrics_->Refresh(*db);
     const MeasureRoom room = [this] { return Room(); };
     level0_.emplace(*db, options_, room);
@@ -114,11 +116,14 @@ class RocksEngine final : public storage::Engine {
 
   absl::Status Write(storage::WriteBatch& batch) override {
     auto& changes = static_cast<Batch&>(batch);
+    const bool as_table = IsWorthIngesting(changes);
+    if (!as_table) changes.CopyBorrowed();
     if (!changes.status().ok()) return FromRocks(changes.status());
     KDB_RETURN_IF_ERROR(CheckAlive());
     KDB_RETURN_IF_ERROR(flusher_->AwaitMemory(*metrics_));
     level0_->BeforeWrite();
     if (level0_->crowded()) AwaitCompaction();
+    if (as_table) return WriteAsTable(changes);
     const WithoutCounters uncounted;
     rocksdb::Status status = metrics_->Write(*db_, write_options_, changes.batch());
     if (status.IsNoSpace() && ResumeWhenThereIsRoom()) {
@@ -135,7 +140,7 @@ class RocksEngine final : public storage::Engine {
     if (status.IsIncomplete()) return absl::ResourceExhaustedError(status.ToString());
     if (!status.ok()) return FromRocks(status);
     sizes_->NoteWrite(db_->GetLatestSequenceNumber(), changes.emptied(), changes.sizes());
-    range_deletes_written_ += changes.range_deletes();
+    range_deletes_written_ += changes.ranges().size();
     if (UnflushedRangeDeletes() >= kMaxUnflushedRangeDeletes) StartFlush();
     return absl::OkStatus();
   }
@@ -207,6 +212,17 @@ class RocksEngine final : public storage::Engine {
     sizes_->Load(tables);
     dead_->Load(tables);
     return is_damaged() ? rocksdb::Status::OK() : loaded;
+  }
+
+  absl::Status WriteAsTable(const Batch& changes) {
+    KDB_RETURN_IF_ERROR(Flush());
+    // This comes first, or it would also drop the sizes of the new table.
+    sizes_->NoteWrite(UINT64_MAX, changes.emptied(), {});
+    const rocksdb::Status status = Ingest(changes, *db_, options_, fs_);
+    if (status.IsNoSpace()) ResumeWhenThereIsRoom();  // the MANIFEST may have had no room
+    level0_->Adjust();
+    metrics_->Refresh(*db_);
+    return FromRocks(status);
   }
 
   uint64_t Property(const std::string& name) const {

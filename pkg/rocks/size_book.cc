@@ -24,6 +24,11 @@ void SizeBook::OnTableFileCreated(const rocksdb::TableFileCreationInfo& info) {
   if (info.status.ok() && info.file_size > 0) NoteTable(info.file_path, info.table_properties);
 }
 
+void SizeBook::OnExternalFileIngested(rocksdb::DB* /*db*/,
+                                      const rocksdb::ExternalFileIngestionInfo& info) {
+  NoteTable(info.internal_file_path, info.table_properties);
+}
+
 void SizeBook::OnTableFileDeleted(const rocksdb::TableFileDeletionInfo& info) {
   MutexLock lock(mu_);
   tables_.erase(NameOfTable(info.file_path));

@@ -38,6 +38,8 @@ class SizeBook final : public rocksdb::EventListener {
   absl::StatusOr<storage::PartitionSizes> Sizes(rocksdb::DB& db);
 
   void OnTableFileCreated(const rocksdb::TableFileCreationInfo& info) override;
+  void OnExternalFileIngested(rocksdb::DB* db,
+                              const rocksdb::ExternalFileIngestionInfo& info) override;
   void OnTableFileDeleted(const rocksdb::TableFileDeletionInfo& info) override;
   void OnFlushCompleted(rocksdb::DB* db, const rocksdb::FlushJobInfo& info) override;
 

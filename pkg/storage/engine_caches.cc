@@ -114,9 +114,27 @@ void EngineCaches::ValueMissed(std::string_view key, std::string_view value, uin
 }
 
 void EngineCaches::AddChanges(const Generation& changes, uint64_t version, WriteBatch& batch) {
+  const auto add_keys = [&](Memtable::Wanted wanted) { changes.table->AddTo(batch, wanted); };
+  AddChanges(changes.ranges.get(), add_keys, version, batch);
+}
+
+void EngineCaches::AddChanges(const NetChanges& changes, uint64_t version, WriteBatch& batch) {
+  const auto add_keys = [&](Memtable::Wanted wanted) { changes.LendTo(batch, wanted); };
+  AddChanges(&changes.ranges(), add_keys, version, batch);
+}
+
+void EngineCaches::Forget() {
+  values_.EraseIf([](std::string_view /*key*/) { return true; });
+  keys_.Clear();
+  key_walk_.Restart();
+  StartLearning();
+}
+
+void EngineCaches::AddChanges(const DeletedRanges* deleted,
+                              absl::FunctionRef<void(Memtable::Wanted)> add_keys, uint64_t version,
+                              WriteBatch& batch) {
   bool has_values = values_.Advance(version);
   // The ranges go first: the changes that are left in them are newer.
-  const DeletedRanges* deleted = changes.ranges.get();
   if (deleted != nullptr) {
     deleted->AddTo(batch);
     const Overlap values = OverlapOf(value_ranges_, deleted->Joined());
@@ -130,7 +148,7 @@ void EngineCaches::AddChanges(const Generation& changes, uint64_t version, Write
   }
   KeyCache::Bulk keys(keys_);
   TagCursor tags(ranges_), value_tags(value_ranges_);
-  changes.table->AddTo(batch, [&](std::string_view key, const Memtable::Change& newest) {
+  add_keys([&](std::string_view key, const Memtable::Change& newest) {
     if (deleted != nullptr && deleted->DeletedAfter(key, newest.moment)) return false;
     const std::optional<KeyCache::Tag> tag = tags.TagOf(key);
     if (tag) newest.deleted ? keys.Erase(key) : keys.Put(key, FirstByteOf(newest.value), *tag);

@@ -16,6 +16,7 @@
 #include "pkg/storage/engine.h"
 #include "pkg/storage/generation.h"
 #include "pkg/storage/key_cache.h"
+#include "pkg/storage/net_changes.h"
 #include "pkg/storage/range_walk.h"
 #include "pkg/storage/value_cache.h"
 #include "pkg/storage/write_buffer.h"
@@ -48,10 +49,19 @@ class EngineCaches {
   // engine does: until then, readers ask `changes` first.
   void AddChanges(const Generation& changes, uint64_t version, WriteBatch& batch)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(engine_mu_);
+  // The same for changes that no generation has. Readers of earlier versions then ask the engine.
+  // The batch borrows the bytes. If its write fails, the caller must call Forget.
+  void AddChanges(const NetChanges& changes, uint64_t version, WriteBatch& batch)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(engine_mu_);
+  // Empties both caches, and starts to fill them again.
+  void Forget() ABSL_EXCLUSIVE_LOCKS_REQUIRED(engine_mu_);
   // Starts to fill the caches in the background. They keep their contents.
   void StartLearning() ABSL_EXCLUSIVE_LOCKS_REQUIRED(engine_mu_);
 
  private:
+  // `deleted` may be null. `add_keys` adds the wanted changes of keys to `batch`, in their order.
+  void AddChanges(const DeletedRanges* deleted, absl::FunctionRef<void(Memtable::Wanted)> add_keys,
+                  uint64_t version, WriteBatch& batch) ABSL_EXCLUSIVE_LOCKS_REQUIRED(engine_mu_);
   // Erases the keys of `deleted` from the key cache. False: no key range was touched.
   bool ForgetKeys(std::span<const KeyRange> deleted) ABSL_EXCLUSIVE_LOCKS_REQUIRED(engine_mu_);
   void LearnKeysLater();

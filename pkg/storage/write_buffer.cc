@@ -17,6 +17,7 @@
 #include "pkg/storage/disk_gauge.h"
 #include "pkg/storage/engine_caches.h"
 #include "pkg/storage/generation.h"
+#include "pkg/storage/net_changes.h"
 #include "pkg/storage/system_record.h"
 
 namespace kdb::storage {
@@ -34,6 +35,9 @@ constexpr size_t kOversizeBytes = 4 << 20;
 // Beyond this, the writer also waits until the engine has flushed it. The next large command would
 // otherwise run beside three copies of this one. The largest value stays below it.
 constexpr size_t kHugeBytes = 24 << 20;
+// A batch that would take a generation this far beyond its size goes straight to the engine.
+constexpr size_t kDirectBytes = 48 << 20;
+constexpr size_t kBytesPerChange = 80;  // of a generation's bookkeeping, at least
 // The pause of a write when the younger generation is three quarters full: a few times what writing
 // it to the engine takes.
 constexpr std::chrono::nanoseconds kPausePerChange{6000};
@@ -200,6 +204,9 @@ class BufferedEngine final : public Engine {
 
   absl::Status Write(WriteBatch& batch) override {
     auto& changes = static_cast<BufferBatch&>(batch);
+    if (changes.bytes() + changes.count() * kBytesPerChange > generation_bytes_ + kDirectBytes) {
+      return WriteDirectly(changes);
+    }
     Throttle(changes);
     KDB_RETURN_IF_ERROR(MakeRoom());
     std::shared_ptr<const View> view = Append(changes);
@@ -292,6 +299,25 @@ class BufferedEngine final : public Engine {
     // After an error, the next Write tries again, and tells.
     if (!Flush().ok()) failed_ = true;
     ReturnFreePages();
+  }
+  // The engine borrows the bytes, so they may be in memory only once. Until it has them all,
+  // readers see the view before.
+  absl::Status WriteDirectly(BufferBatch& changes) {
+    ReturnFreePages();
+    MutexLock lock(caches_.engine_mu());
+    KDB_RETURN_IF_ERROR(WriteAllLocked());
+    const std::unique_ptr<WriteBatch> batch = engine_->NewBatch();
+    caches_.AddChanges(NetChanges(changes), Present()->version + 1, *batch);
+    absl::Status status = engine_->Write(*batch);
+    if (status.ok()) {
+      WhenCleared(changes, [this] { FlushHuge(); });
+    } else {
+      caches_.Forget();
+    }
+    std::shared_ptr<View> after = OverEngine();
+    after->younger = Present()->younger;
+    Publish(std::move(after), LastMoment());
+    return status;
   }
   // Adds the changes to the younger generation, and returns the view that has them.
   std::shared_ptr<const View> Append(const BufferBatch& changes) {
@@ -396,6 +422,9 @@ class BufferedEngine final : public Engine {
   // All that was written before the call.
   absl::Status WriteAll() {
     MutexLock lock(caches_.engine_mu());
+    return WriteAllLocked();
+  }
+  absl::Status WriteAllLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(caches_.engine_mu()) {
     KDB_RETURN_IF_ERROR(WriteOlder());
     BeginGeneration();
     return WriteOlder();

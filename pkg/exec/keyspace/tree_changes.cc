@@ -251,6 +251,11 @@ void Tree::WritePages(const Node& node) {
     PageKey(partition_, meta_.generation, child->number, &key_);
     const std::string_view page = child->page.bytes();
     child->number > last_stored_page_ ? writer.Insert(key_, page) : writer.Put(key_, page);
+    // Only an append of events gets beyond op-memory. It no longer needs the tree, whose pages
+    // would be in memory twice.
+    if (work_.held() > work_.env().max_op_bytes) {
+      const IndexedPage freed = std::exchange(child->page, IndexedPage());
+    }
   }
 }
 

@@ -47,6 +47,11 @@ void DeadBytes::OnTableFileCreated(const rocksdb::TableFileCreationInfo& info) {
   if (info.status.ok() && info.file_size > 0) Note(info.file_path, info.table_properties);
 }
 
+void DeadBytes::OnExternalFileIngested(rocksdb::DB* /*db*/,
+                                       const rocksdb::ExternalFileIngestionInfo& info) {
+  Note(info.internal_file_path, info.table_properties);
+}
+
 void DeadBytes::OnTableFileDeleted(const rocksdb::TableFileDeletionInfo& info) {
   MutexLock lock(mu_);
   tables_.erase(NameOfTable(info.file_path));
@@ -83,7 +88,10 @@ absl::Status DeadBytes::LookUp(rocksdb::DB& db, const Clock& clock, Known& known
     const size_t i = known.next_sample++;
     const Sample& sample = known.samples[i];
     std::optional<uint64_t>& hidden_at = known.hidden_at[i];
-    if (sample.key.empty() || hidden_at.value_or(0) > 0) continue;
+    if (sample.key.empty() || sample.kind == Sample::Kind::kTombstone ||
+        hidden_at.value_or(0) > 0) {
+      continue;
+    }
     const rocksdb::Slice key(sample.key);
     KDB_RETURN_IF_ERROR(FromRocks(rocksdb::GetAllKeyVersions(&db, key, key, 1, &newest)));
     hidden_at = newest.empty() ? 0 : newest[0].sequence;
@@ -131,6 +139,10 @@ absl::StatusOr<size_t> DeadBytes::Survey(rocksdb::DB& db, const Layout& layout, 
   for (; !stale.empty() && clock.Monotonic() < end; stale.erase(stale.begin())) {
     const auto& [table, known] = stale.begin()->second;
     known->surveyed_at = sequence;
+    // An ingested table got its sequence number after its samples were drawn.
+    for (Sample& sample : known->samples) {
+      sample.sequence = std::max<uint64_t>(sample.sequence, table->first_sequence);
+    }
     KDB_RETURN_IF_ERROR(CheckEmptied(db, *table, *known));
     KDB_RETURN_IF_ERROR(LookUp(db, clock, *known));
     if (known->next_sample > 0) --known->surveyed_at;  // the next survey goes on from there

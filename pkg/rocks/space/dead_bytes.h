@@ -34,6 +34,8 @@ class DeadBytes final : public rocksdb::EventListener {
   uint64_t Annotate(Layout& layout, uint64_t horizon) const;
 
   void OnTableFileCreated(const rocksdb::TableFileCreationInfo& info) override;
+  void OnExternalFileIngested(rocksdb::DB* db,
+                              const rocksdb::ExternalFileIngestionInfo& info) override;
   void OnTableFileDeleted(const rocksdb::TableFileDeletionInfo& info) override;
 
  private:
