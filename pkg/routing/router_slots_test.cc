@@ -112,6 +112,22 @@ TEST_F(RouterSlots, APartExecutedAndAPartRefusedIsUnknown) {
               HasSubstr("-UNKNOWN part of the command was executed, another part was not (OOM "));
 }
 
+TEST_F(RouterSlots, APartlyExecutedCommandNeverSaysThatNothingHappened) {
+  TwoGroups();
+  size_t batch = 0;
+  for (const wire::Result& refusal :
+       {CodeResult(ResultCode::kLate), TextResult("-ERR nothing was written: too wide\r\n")}) {
+    Send("del " + high_ + " " + low_);
+    Settle();
+    links_.Of(2)->Executed(batch, {TextResult(":1\r\n")});
+    links_.Of(1)->Executed(batch++, {refusal});
+    const std::string reply = TakeReplies().at(0);
+    EXPECT_THAT(reply, HasSubstr("-UNKNOWN part of the command was executed"));
+    EXPECT_THAT(reply, HasSubstr("that part was not"));
+    EXPECT_THAT(reply, ::testing::Not(HasSubstr("nothing")));
+  }
+}
+
 TEST_F(RouterSlots, NoPartExecutedIsTheError) {
   TwoGroups();
   Send("mset " + high_ + " H " + low_ + " L");

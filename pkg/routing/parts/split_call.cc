@@ -3,10 +3,21 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/str_replace.h"
 #include "pkg/base/free_memory.h"
 #include "pkg/routing/router_errors.h"
 
 namespace kdb::routing {
+namespace {
+
+// A part's error says that nothing has happened, which is not true of the whole command.
+std::string AboutOnePart(const Reply& error) {
+  return absl::StrReplaceAll(std::string(error.error_text()),
+                             {{"nothing was executed", "that part was not executed"},
+                              {"nothing was written", "that part was not written"}});
+}
+
+}  // namespace
 
 uint32_t SplitCall::AddPart(std::vector<uint32_t> keys) {
   ++running_;
@@ -47,9 +58,8 @@ void SplitCall::Keep(uint32_t part, std::string reply) {
 
 void SplitCall::Finish(Random& random) {
   if (error_) {
-    // A part's error says that nothing was executed, which need not be true of the whole command.
     const bool partly = executed_ && redis::Writes(command_) && error_->kind != ReplyKind::kUnknown;
-    Reply error = partly ? Reply::Error(ReplyKind::kUnknown, PartlyText(error_->error_text()))
+    Reply error = partly ? Reply::Error(ReplyKind::kUnknown, PartlyText(AboutOnePart(*error_)))
                          : *std::move(error_);
     if (done_) return std::exchange(done_, nullptr)(std::move(error));
     return std::exchange(done_raw_, nullptr)({{std::move(error.bytes)}, error.kind});
