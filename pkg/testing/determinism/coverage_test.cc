@@ -14,6 +14,7 @@
 namespace kdb::determinism {
 namespace {
 
+constexpr char kTooWideError[] = "(op-memory) for its keys, values and events";
 // A part of the error of each limit.
 constexpr std::string_view kLimitErrors[] = {
     "string exceeds maximum allowed size",
@@ -23,6 +24,7 @@ constexpr std::string_view kLimitErrors[] = {
     "the replies of the commands before it are too large",
     "the commands before it write too much",
     "(op-memory); use fewer elements",
+    kTooWideError,
     "the writes and replies of one step would take more",
     "its writes and messages take more",
     "MiB of memory",
@@ -105,6 +107,7 @@ Coverage::Coverage(uint32_t level)
     return row->level > level || testing::AlwaysFails(*row);
   });
   for (const std::string_view error : kLimitErrors) others_.emplace(error);
+  if (level < kWideWriteLevel) others_.erase(kTooWideError);
   for (const wire::ResultCode code : kResults) others_.insert(NameOf(code));
   if (level >= kThrottleLevel) others_.insert(NameOf(wire::ResultCode::kThrottled));
   if (level >= kEventStreamLevel) others_.insert(kStreamedEvent);

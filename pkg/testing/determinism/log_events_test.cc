@@ -4,6 +4,17 @@
 #include "pkg/testing/determinism/log_generator_test.h"
 
 namespace kdb::determinism {
+namespace {
+
+// With a key of about 4,000 bytes, its events reach the least limit of a wide write.
+std::vector<std::string> WideMsetex(size_t key_bytes) {
+  std::vector<std::string> args = {"msetex", "130"};
+  for (int i = 0; i < 130; ++i) args.insert(args.end(), {std::string(key_bytes, 'w'), "v"});
+  args.insert(args.end(), {"px", "20"});
+  return args;
+}
+
+}  // namespace
 
 void LogGenerator::AddEventStream() {
   const auto database = static_cast<uint8_t>(1 + random_.Uniform(2));
@@ -28,6 +39,11 @@ void LogGenerator::AddEventStream() {
   const wire::BatchReply length = Send({OpOf({"xlen", "events"}, database)}, 1 << 20);
   const std::string_view reply = length.results.empty() ? "" : length.results[0].reply;
   if (reply.starts_with(':') && reply != ":0\r\n") coverage_.NoteStreamedEvent();
+  if (level() >= kWideWriteLevel) {
+    Send({OpOf(WideMsetex(3000), database), OpOf(WideMsetex(5000), database),
+          OpOf({"xlen", "events"}, database)},
+         512 << 10);
+  }
   if (random_.OneIn(4)) AddMove(database);
   if (random_.OneIn(3)) AddRound();
   if (random_.OneIn(6)) Send({OpOf({"set", "events", "text", "px", "100"}, database)}, 1 << 20);
