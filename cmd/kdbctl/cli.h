@@ -138,6 +138,7 @@ class Cli {
   std::string kv_servers_;
   CLI::Option* lost_groups_ = nullptr;
   bool accept_data_loss_ = false;
+  bool moved_ = false;
   bool finalize_ = false;
   ctl::RoleArgs role_;
   bool undo_role_ = false;  // demote --undo, or promote --cancel

@@ -85,6 +85,9 @@ void Cli::AddRecover(CLI::App& app) {
       recover->add_option("--lost", groups_,
                           "Shard groups that also lost their quorum, as in 1,2. These groups are "
                           "abandoned permanently, and kdbctl rescue must follow");
+  recover->add_flag("--moved", moved_,
+                    "The kv servers have new addresses, and their old machines are gone for good. "
+                    "On copied disks, this would stop the original cluster");
   recover->add_flag("--accept-data-loss", accept_data_loss_,
                     "Carry out the plan. Changes of users and groups that reached no kv server are "
                     "lost; keys are not, unless --lost names their group");
@@ -93,7 +96,8 @@ void Cli::AddRecover(CLI::App& app) {
 absl::Status Cli::Recover() const {
   ctl::RecoverArgs args{.meta = config::SplitList(servers_),
                         .kv = config::SplitList(kv_servers_),
-                        .accept_data_loss = accept_data_loss_};
+                        .accept_data_loss = accept_data_loss_,
+                        .moved = moved_};
   if (lost_groups_->count() > 0) {
     KDB_ASSIGN_OR_RETURN(args.lost, ctl::ParseGroups(ItemsOf(groups_)));
   }

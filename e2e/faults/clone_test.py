@@ -13,6 +13,7 @@ from e2e.harness.two_groups import expect
 
 COPY = "runs on a copy of a disk"
 ELSEWHERE = "does not lead to this server"
+MOVING = "still missing: group 1"
 ADVICE = "restore a backup"
 
 
@@ -51,28 +52,57 @@ def await_refusal(clone, words):
 def check_clone_is_refused(test, original, clone):
     tool = Tool(test, clone.dir / "store", addresses(clone.meta))
     backup = tool.start("create")
-    await_refusal(clone, COPY)
+    cause = COPY if len(clone.meta) > 1 else MOVING
+    await_refusal(clone, cause)
     expect("FLUSHALL in the clone fails", isinstance(ask(clone, "FLUSHALL"), ErrorReply), True)
-    wait_for("the cause in the proxy's log", lambda: COPY in clone.proxies[0].log.read_text(), 30)
+    wait_for("the cause in the proxy's log", lambda: cause in clone.proxies[0].log.read_text(), 30)
     for gid, copies in ((0, clone.meta), (1, clone.groups[1])):
         number = next(m["id"] for m in original.ask("member", "list", gid)["members"]
                       if m["address"] == (original.meta if gid == 0 else original.groups[1])[0].address)
         original.refused("still runs at", "member", "update", gid, number, copies[0].address)
     if len(clone.meta) == 1:
-        clone.refused("still runs at", "member", "update", 0, 1, clone.meta[0].address)
-    empty = clone.server("meta", "empty")
-    start([empty])
-    clone.refused(COPY, "--timeout=2", "recover", "--meta", empty.address, "--kv", addresses(clone.groups[1]), "--accept-data-loss")
+        kv = clone.groups[1][0]
+        clone.refused("still runs at", "member", "--server", kv.address, "update", 1, 1, kv.address)
+    recover(clone, COPY, "--moved", "--accept-data-loss")
     tool.finish(backup, 1, ADVICE)
 
 
+def recover(clone, refusal, *more):
+    """The clone's own meta servers do not count as survivors, because the catalog does not name them."""
+    empty = clone.server("meta", f"empty-{len(clone.servers)}")
+    start([empty])
+    clone.refused(refusal, "--timeout=2", "recover", "--meta", empty.address, "--kv", clone.groups[1][0].address, *more)
+
+
+def check_repairs_do_not_help(clone):
+    """The original is down, and somebody tries to make the clone work."""
+    lost = ["--lost", "1"] if len(clone.meta) > 1 else []
+    recover(clone, "their disks may be copies", *lost, "--accept-data-loss")
+    recover(clone, "repeat this command with --accept-data-loss", *lost, "--moved")
+    if len(clone.meta) > 1:
+        return
+    meta = clone.meta[0]
+    add = ("--timeout=1", "member", "--server", meta.address, "add", 0, clone.servers[-1].address)
+    clone.refused(ELSEWHERE, *add)
+    clone.ctl("member", "update", 0, 1, meta.address)
+    await_refusal(clone, MOVING)
+    clone.refused(MOVING, *add)
+    kill(clone.meta)
+    start(clone.meta)
+    await_refusal(clone, MOVING)
+
+
 def check_move(original, clone):
-    """Without the original, the copies are the members' only disks."""
-    kill(original.servers)
-    clone.ctl("member", "update", 0, 1, clone.meta[0].address)
+    """With its last address updated, the clone is a cluster of its own, like one that has moved."""
+    before = listed_addresses(original)
+    kill(members_of(original))
     kv = clone.groups[1][0]
     clone.ctl("member", "--server", kv.address, "update", 1, 1, kv.address)
+    start(members_of(original))
     wait_for("the moved cluster's data", lambda: ask(clone, "GET", "key") == b"original", 30)
+    expect("FLUSHALL in the moved cluster", ask(clone, "FLUSHALL"), b"+OK")
+    wait_for("the original's key", lambda: ask(original, "GET", "key") == b"original", 30)
+    expect("the original's addresses", listed_addresses(original), before)
 
 
 def cloned_cluster(test, size):
@@ -87,6 +117,7 @@ def cloned_cluster(test, size):
             start(members_of(clone))
             start(clone.proxies)
             await_refusal(clone, ELSEWHERE)
+            check_repairs_do_not_help(clone)
             start(members_of(original))
             await_probe(members_of(original), "/readyz")
             check_clone_is_refused(test, original, clone)

@@ -5,8 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "pkg/base/host_port.h"
-#include "pkg/net/dns_client.h"
 #include "pkg/shard/group_name.h"
 
 namespace kdb::member {
@@ -35,14 +33,18 @@ absl::Status IsNotAtAddress(const AddressCheck::Place& place, const std::string&
       MemberName(place), place.self.address, why, kTestCopyAdvice));
 }
 
-}  // namespace
-
-bool LeadsToLoopback(const std::string& address) {
-  const absl::StatusOr<HostPort> where = ParseAddress(address);
-  const auto is_loopback = [](const auto& ip) { return ip == "::1" || ip.starts_with("127."); };
-  return IsLoopback(address) ||
-         (where.ok() && std::ranges::any_of(net::IpsInHostsFile(where->host), is_loopback));
+absl::Status HasPrivateName(const AddressCheck::Place& place, const std::string& outsider) {
+  return absl::UnavailableError(fmt::format(
+      "{} has the address {}, whose name this machine maps to itself (/etc/hosts or its host "
+      "name), as a cloned machine would. The cluster also has {}, so the catalog is served once "
+      "another machine has called this server by that name. If the disk is a copy, stop this "
+      "server. {}. Otherwise start a server on another machine, or run kdbctl status there. If all "
+      "servers are on this machine, list their names in /etc/hosts, or give this member an IP "
+      "address with kdbctl member update",
+      MemberName(place), place.self.address, outsider, kTestCopyAdvice));
 }
+
+}  // namespace
 
 AddressCheck::AddressCheck(Parts parts)
     : parts_(std::move(parts)),
@@ -82,17 +84,19 @@ AddressCheck::Finding AddressCheck::Examine(const Place& place) {
   if (!is_self && there.ok() && there->uuid() == place.self.uuid) {
     return {.status = RunsOnCopy(place), .found_original = true, .needs_person = true};
   }
-  // A cloned machine keeps its host name, and Debian's /etc/hosts maps that name to loopback.
-  if (HasPrivateName(place) && !WasDialled(place.self.address, /*from_elsewhere=*/true)) {
-    const std::string why = "/etc/hosts maps it to loopback, and no other machine has called yet";
-    return {.status = IsNotAtAddress(place, why), .needs_person = true};
+  // A cloned machine keeps its host name, and resolves that name to itself.
+  if (!WasDialled(place.self.address, /*from_elsewhere=*/true)) {
+    if (const std::string outsider = FindOutsider(place); !outsider.empty()) {
+      return {.status = HasPrivateName(place, outsider), .needs_person = true};
+    }
   }
   if (!is_self && !WasDialled(place.self.address, /*from_elsewhere=*/false)) {
     const std::string why(there.ok() ? "another server answers there" : there.status().message());
     return {.status = IsNotAtAddress(place, why), .needs_person = true};
   }
-  // A clone may also map its name to its new IP address. The group's leader knows better, and
-  // other members serve the catalog until that leader arrives.
+  if (!place.obstacle.ok()) return {.status = place.obstacle, .needs_person = true};
+  // A clone may also have a name server of its own. The group's leader knows better, and other
+  // members serve the catalog until that leader arrives.
   if (!PeersHaveLeader(place)) return {};
   return {.status = IsNotAtAddress(place, "the group's leader has not reached it yet")};
 }
@@ -104,9 +108,9 @@ bool AddressCheck::PeersHaveLeader(const Place& place) {
   });
 }
 
-bool AddressCheck::HasPrivateName(const Place& place) const {
+std::string AddressCheck::FindOutsider(const Place& place) const {
   const std::string& own = place.self.address;
-  if (IsLoopback(own) || !parts_.leads_to_loopback(own)) return false;
+  if (!HasHostName(own) || !parts_.leads_here(own)) return "";
   std::vector<std::string> others = place.peers;
   if (place.catalog != nullptr) {
     for (const auto& member : place.catalog->meta().members()) others.push_back(member.address());
@@ -114,7 +118,8 @@ bool AddressCheck::HasPrivateName(const Place& place) const {
       for (const auto& member : group.members()) others.push_back(member.address());
     }
   }
-  return !std::ranges::all_of(others, parts_.leads_to_loopback);
+  const auto outsider = std::ranges::find_if_not(others, parts_.leads_here);
+  return outsider == others.end() ? "" : *outsider;
 }
 
 bool AddressCheck::WasDialled(const std::string& address, bool from_elsewhere) const {
@@ -123,11 +128,17 @@ bool AddressCheck::WasDialled(const std::string& address, bool from_elsewhere) c
   return dialled != dialled_.end() && (dialled->second || !from_elsewhere);
 }
 
-void AddressCheck::NoteDialled(std::string_view address, bool from_loopback) {
+void AddressCheck::NoteDialled(std::string_view address, std::string_view peer) {
+  if (status().ok()) return;
+  const bool from_elsewhere = IsOnAnotherMachine(peer);
   MutexLock lock(mu_);
-  if (finding_.status.ok()) return;
   if (dialled_.size() >= kMaxDialledAddresses) dialled_.clear();  // callers come again
-  dialled_[std::string(address)] |= !from_loopback;
+  dialled_[std::string(address)] |= from_elsewhere;
+}
+
+void AddressCheck::NoteCall(const grpc::CallbackServerContext& call) {
+  const grpc::string_ref dialled = call.ExperimentalGetAuthority();
+  NoteDialled({dialled.data(), dialled.size()}, call.peer());
 }
 
 absl::Status AddressCheck::status() const {

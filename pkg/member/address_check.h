@@ -3,6 +3,8 @@
 // its member's address leads to this process. README.md has the cases.
 #pragma once
 
+#include <grpcpp/server_context.h>
+
 #include <chrono>
 #include <cstdint>
 #include <functional>
@@ -17,14 +19,12 @@
 #include "pkg/base/clock.h"
 #include "pkg/base/gated_executor.h"
 #include "pkg/base/mutex.h"
+#include "pkg/member/this_machine.h"
 #include "pkg/obs/limited_log.h"
 #include "pkg/raftnode/transport.h"
 #include "pkg/rpc/admin_calls.h"
 
 namespace kdb::member {
-
-// Whether the address is on loopback, by its spelling or by this machine's /etc/hosts.
-bool LeadsToLoopback(const std::string& address);
 
 // Thread-safe.
 class AddressCheck {
@@ -40,6 +40,7 @@ class AddressCheck {
     std::vector<std::string> peers = {};  // the addresses of the other members
     bool reached_by_peer = false;         // the member has a leader, or votes, from another server
     std::shared_ptr<const catalog::Catalog> catalog = {};  // may be null, or shared with its source
+    absl::Status obstacle = {};                            // not OK: only a peer proves the address
   };
   // The references outlive the check. The functions run on the executor, which calls may block.
   struct Parts {
@@ -51,7 +52,7 @@ class AddressCheck {
     Executor& executor;
     const Clock& clock;
     obs::Logger logger;
-    std::function<bool(const std::string&)> leads_to_loopback = LeadsToLoopback;
+    std::function<bool(const std::string&)> leads_here = LeadsToThisMachine;
   };
 
   explicit AddressCheck(Parts parts);
@@ -60,9 +61,10 @@ class AddressCheck {
   void Start();
   // Waits for the attempt that is running. Safe to repeat.
   void Stop() { attempts_.Close(); }
-  // A caller has reached this process at `address`. That proves an address that the server cannot
-  // dial itself, such as that of some load balancers.
-  void NoteDialled(std::string_view address, bool from_loopback);
+  // The caller `peer`, as gRPC names it, has reached this process at `address`. That proves an
+  // address that the server cannot dial itself, such as that of some load balancers.
+  void NoteDialled(std::string_view address, std::string_view peer);
+  void NoteCall(const grpc::CallbackServerContext& call);
 
   uint64_t run() const { return parts_.run; }
   // OK from the proof on. Until then UNAVAILABLE, with the cause and the ways out.
@@ -81,8 +83,9 @@ class AddressCheck {
 
   void Attempt(std::chrono::milliseconds pause);
   Finding Examine(const Place& place);
-  // Whether the member's name leads to this machine only here, and others know it by DNS.
-  bool HasPrivateName(const Place& place) const;
+  // Returns the address of a server on another machine, which may resolve the member's name
+  // differently. Empty: there is none, or this machine does not define that name itself.
+  std::string FindOutsider(const Place& place) const;
   bool WasDialled(const std::string& address, bool from_elsewhere) const;
   bool PeersHaveLeader(const Place& place);
 

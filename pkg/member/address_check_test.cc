@@ -15,6 +15,8 @@ namespace {
 using ::testing::HasSubstr;
 
 constexpr uint64_t kOwnRun = 7;
+constexpr char kLocalCaller[] = "ipv4:127.0.0.1:4000";
+constexpr char kRemoteCaller[] = "ipv4:203.0.113.9:4000";
 
 // The processes that answer, by address.
 class AnsweringServers final : public rpc::AdminCalls {
@@ -80,16 +82,16 @@ class AnsweringServers final : public rpc::AdminCalls {
 class AddressCheckTest : public ::testing::Test {
  protected:
   void Start(bool was_member = true) {
-    check_.emplace(AddressCheck::Parts{
-        .run = kOwnRun,
-        .was_member = was_member,
-        .place = [this] { return place_; },
-        .on_proven = [this] { ++proofs_; },
-        .admin = servers_,
-        .executor = executor_,
-        .clock = clock_,
-        .logger = obs::StreamLogger(log_),
-        .leads_to_loopback = [this](const auto& at) { return on_loopback_.contains(at); }});
+    check_.emplace(
+        AddressCheck::Parts{.run = kOwnRun,
+                            .was_member = was_member,
+                            .place = [this] { return place_; },
+                            .on_proven = [this] { ++proofs_; },
+                            .admin = servers_,
+                            .executor = executor_,
+                            .clock = clock_,
+                            .logger = obs::StreamLogger(log_),
+                            .leads_here = [this](const auto& at) { return here_.contains(at); }});
     EXPECT_EQ(check_->status().ok(), !was_member);
     check_->Start();
     executor_.RunReady();
@@ -115,7 +117,7 @@ class AddressCheckTest : public ::testing::Test {
   testing::ManualExecutor executor_;
   testing::ManualClock clock_;
   std::ostringstream log_;
-  std::set<std::string> on_loopback_;
+  std::set<std::string> here_;
   int proofs_ = 0;
   std::optional<AddressCheck> check_;
 };
@@ -171,10 +173,10 @@ TEST_F(AddressCheckTest, PeersProveAnAddressThatTheServerCannotDial) {
 
 TEST_F(AddressCheckTest, OnlyACallerOfTheRegisteredAddressProvesIt) {
   Start();
-  check_->NoteDialled("service:1", /*from_loopback=*/true);
+  check_->NoteDialled("service:1", kLocalCaller);
   executor_.FireTimer();
   ExpectRefusal("load balancers");
-  check_->NoteDialled("a:1", /*from_loopback=*/true);
+  check_->NoteDialled("a:1", kLocalCaller);
   executor_.FireTimer();
   ExpectProof();
 }
@@ -182,7 +184,7 @@ TEST_F(AddressCheckTest, OnlyACallerOfTheRegisteredAddressProvesIt) {
 TEST_F(AddressCheckTest, ACallerProvesNothingAgainstTheOriginalOrForAnotherAddress) {
   servers_.at["a:1"] = {"own", 8};
   Start();
-  check_->NoteDialled("a:1", /*from_loopback=*/true);
+  check_->NoteDialled("a:1", kLocalCaller);
   executor_.FireTimer();
   ExpectRefusal("a copy of a disk");
   place_->self.address = "new:1";
@@ -200,32 +202,53 @@ TEST_F(AddressCheckTest, ACopyThatKeepsItsHostNameWaitsForTheLeader) {
 TEST_F(AddressCheckTest, ACallerCountsThatCameBeforeTheMemberRan) {
   const auto place = std::exchange(place_, std::nullopt);
   Start();
-  check_->NoteDialled("a:1", /*from_loopback=*/false);
+  check_->NoteDialled("a:1", kRemoteCaller);
   place_ = place;
   executor_.FireTimer();
   ExpectProof();
 }
 
-TEST_F(AddressCheckTest, ANameThatTheHostsFileMapsToLoopbackNeedsACallerFromElsewhere) {
+TEST_F(AddressCheckTest, ANameThatThisMachineMapsToItselfNeedsACallerFromElsewhere) {
   auto catalog = std::make_shared<catalog::Catalog>();
   catalog->add_groups()->add_members()->set_address("kv:1");
   place_->peers.clear();
   place_->catalog = catalog;
-  on_loopback_ = {"a:1"};
+  here_ = {"a:1"};
   servers_.at["a:1"] = {"own", kOwnRun};
   Start();
-  check_->NoteDialled("a:1", /*from_loopback=*/true);
+  check_->NoteDialled("a:1", kLocalCaller);
   executor_.FireTimer();
   ExpectRefusal("/etc/hosts");
-  check_->NoteDialled("a:1", /*from_loopback=*/false);
+  ExpectRefusal("also has kv:1");
+  check_->NoteDialled("a:1", kRemoteCaller);
   executor_.FireTimer();
   ExpectProof();
 }
 
 TEST_F(AddressCheckTest, AClusterOnOneMachineMayUseItsHostName) {
-  on_loopback_ = {"a:1", "b:1", "c:1"};
+  here_ = {"a:1", "b:1", "c:1"};
   servers_.at["a:1"] = {"own", kOwnRun};
   Start();
+  ExpectProof();
+}
+
+TEST_F(AddressCheckTest, AnIpAddressNeedsNoCaller) {
+  place_->self.address = "10.0.0.1:1";
+  here_ = {"10.0.0.1:1"};
+  servers_.at["10.0.0.1:1"] = {"own", kOwnRun};
+  Start();
+  ExpectProof();
+}
+
+TEST_F(AddressCheckTest, AnObstacleOutweighsAllProofsButAPeer) {
+  place_->obstacle = absl::UnavailableError("wait, or restore a backup");
+  servers_.at["a:1"] = {"own", kOwnRun};
+  Start();
+  check_->NoteDialled("a:1", kRemoteCaller);
+  executor_.FireTimer();
+  ExpectRefusal("wait");
+  place_->reached_by_peer = true;
+  executor_.FireTimer();
   ExpectProof();
 }
 

@@ -188,23 +188,6 @@ absl::Status GroupView::Admit(const Caller& caller) {
   return absl::OkStatus();
 }
 
-void GroupView::SetOriginal(const std::string& address) {
-  {
-    MutexLock lock(mu_);
-    if (std::exchange(original_, address) == address || address.empty()) return;
-  }
-  logger_->warn(
-      "this server runs on a copy of member {} of {}, which answers at {}: the copy neither "
-      "reports to meta nor migrates slots",
-      self_, name_, address);
-}
-
-bool GroupView::IsCopy() const {
-  MutexLock lock(mu_);
-  const catalog::Member* self = original_.empty() ? nullptr : FindLocked(self_);
-  return self != nullptr && self->address() == original_;
-}
-
 void GroupView::NoteLevel(raft::NodeId id, uint32_t level) {
   MutexLock lock(mu_);
   if (FindLocked(id) != nullptr) levels_[id] = level;

@@ -74,11 +74,6 @@ class GroupView {
   // peer at the address that it names until the log has a newer one.
   absl::Status Admit(const Caller& caller);
 
-  // Another process answers as this member at `address`; empty: none does.
-  void SetOriginal(const std::string& address);
-  // Whether that address is this member's registered one. Only a group's sole member finds out.
-  bool IsCopy() const;
-
   // The apply levels that the other members know, as they last said.
   struct Levels {
     uint32_t lowest = UINT32_MAX;  // of those who have said
@@ -166,7 +161,6 @@ class GroupView {
   std::map<raft::NodeId, uint32_t> levels_ ABSL_GUARDED_BY(mu_);  // as members said
   bool settled_ ABSL_GUARDED_BY(mu_) = false;  // who is no member now is needed by nobody
   bool noted_removed_ ABSL_GUARDED_BY(mu_) = false;
-  std::string original_ ABSL_GUARDED_BY(mu_);
   Leadership leadership_ ABSL_GUARDED_BY(mu_);
   std::string degraded_ ABSL_GUARDED_BY(mu_);  // why; empty: it is not
   bool degraded_by_full_disk_ ABSL_GUARDED_BY(mu_) = false;

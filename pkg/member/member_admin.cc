@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "pkg/base/host_port.h"
 #include "pkg/base/status.h"
@@ -131,7 +132,7 @@ absl::Status NoMemberHere(const absl::Status& why) {
 }  // namespace
 
 MemberAdmin::MemberAdmin(const datadir::DataDirectory& directory, MemberHost<GroupMember>& host,
-                         const AddressCheck& address, std::string version, obs::Logger logger,
+                         AddressCheck& address, std::string version, obs::Logger logger,
                          tls::Policy tls)
     : directory_(directory),
       host_(host),
@@ -155,6 +156,7 @@ absl::Status MemberAdmin::CheckCluster(const std::string& cluster_id) const {
 grpc::ServerUnaryReactor* MemberAdmin::Identify(grpc::CallbackServerContext* context,
                                                 const shardpb::IdentifyRequest*,
                                                 shardpb::IdentifyReply* reply) {
+  address_.NoteCall(*context);
   const datadir::Identity identity = directory_.identity();
   FillIdentity(identity, reply);
   reply->set_program(std::string(datadir::ProgramOf(identity.kind)));
@@ -176,6 +178,7 @@ grpc::ServerUnaryReactor* MemberAdmin::AcceptBirth(grpc::CallbackServerContext* 
 grpc::ServerUnaryReactor* MemberAdmin::Status(grpc::CallbackServerContext* context,
                                               const shardpb::StatusRequest*,
                                               shardpb::StatusReply* reply) {
+  address_.NoteCall(*context);
   FillIdentity(directory_.identity(), reply);
   reply->set_version(version_);
   reply->set_unproven_address(address_.unproven_address());
@@ -224,12 +227,23 @@ grpc::ServerUnaryReactor* MemberAdmin::TransferLeader(grpc::CallbackServerContex
   return reactor;
 }
 
+// Only a sole voter leads on a copied disk. Another member would pass for a proof of its address.
+absl::Status MemberAdmin::PrepareChange(GroupMember& member,
+                                        const memberpb::ChangeMembersRequest& request) {
+  absl::Status proof = address_.status();
+  if (proof.ok() || member.replica().RaftStatus().conf.voters != std::vector{member.id()}) {
+    return absl::OkStatus();
+  }
+  return request.has_update() && request.update().id() == member.id() ? PrepareMove() : proof;
+}
+
 grpc::ServerUnaryReactor* MemberAdmin::ChangeMembers(grpc::CallbackServerContext* context,
                                                      const memberpb::ChangeMembersRequest* request,
                                                      memberpb::ChangeMembersReply* reply) {
   if (absl::Status s = CheckAddress(*request); !s.ok()) return Answer(context, s);
   auto member = MemberOf(request->cluster_id(), request->gid());
   if (!member.ok()) return Answer(context, member.status());
+  if (absl::Status s = PrepareChange(**member, *request); !s.ok()) return Answer(context, s);
   grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
   Change(*request, (*member)->keeper(), [context, reactor, reply](absl::StatusOr<raft::NodeId> id) {
     if (id.ok()) reply->set_id(*id);

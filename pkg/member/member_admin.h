@@ -55,11 +55,12 @@ class MemberAdmin : public shardpb::Admin::CallbackService {
  protected:
   // The references outlive the service. `version` is the program's.
   MemberAdmin(const datadir::DataDirectory& directory, MemberHost<GroupMember>& host,
-              const AddressCheck& address, std::string version, obs::Logger logger,
-              tls::Policy tls);
+              AddressCheck& address, std::string version, obs::Logger logger, tls::Policy tls);
 
   // Adds to `reply` what this kind of member tells beside the rest.
   virtual void FillStatus(GroupMember& /*member*/, shardpb::StatusReply* /*reply*/) const {}
+  // Runs before a sole voter without a proof changes its own address. An error refuses the change.
+  virtual absl::Status PrepareMove() { return absl::OkStatus(); }
   // The cluster whose catalog a passive server has; empty: none.
   virtual std::string follows() const { return ""; }
 
@@ -75,9 +76,11 @@ class MemberAdmin : public shardpb::Admin::CallbackService {
                                           const absl::Status& status);
 
  private:
+  absl::Status PrepareChange(GroupMember& member, const memberpb::ChangeMembersRequest& request);
+
   const datadir::DataDirectory& directory_;
   MemberHost<GroupMember>& host_;
-  const AddressCheck& address_;
+  AddressCheck& address_;
   const std::string version_;
   const obs::Logger logger_;
   const tls::Policy tls_;

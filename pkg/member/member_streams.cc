@@ -54,7 +54,6 @@ void MemberStreams::Open(GroupView& group, raftnode::RaftNode& node, bool fenced
   {
     MutexLock lock(mu_);
     reachable_ = &node;
-    group.SetOriginal(original_);
   }
   service_.Attach(this);
 }
@@ -82,12 +81,7 @@ void MemberStreams::Deliver(std::vector<raft::Message> messages) {
 void MemberStreams::OnAnswer(const raftnode::Peer& peer, uint64_t run) {
   const uint64_t before = runs_.version();
   runs_.NoteAnswer(peer, run);
-  if (runs_.version() == before) return;
-  service_.Reconsider();
-  if (peer.id != self_.id) return;
-  MutexLock lock(mu_);
-  original_ = run == self_.run ? "" : peer.address;
-  if (reachable_ != nullptr) group_->SetOriginal(original_);
+  if (runs_.version() != before) service_.Reconsider();
 }
 
 void MemberStreams::OnUnreachable(raft::NodeId peer, const absl::Status& why) {

@@ -58,7 +58,6 @@ class MemberStreams final : private RaftSink {
   Mutex mu_;
   // node_, while the transport may report to it.
   raftnode::RaftNode* reachable_ ABSL_GUARDED_BY(mu_) = nullptr;
-  std::string original_ ABSL_GUARDED_BY(mu_);  // for GroupView::SetOriginal; may come before Open
 
   // Last: its streams report until it is gone.
   RaftTransport transport_;

@@ -234,19 +234,6 @@ TEST_F(MemberStreamsTest, ACopyIsIgnoredAndNamedWhileItRuns) {
   EXPECT_EQ(receiver_->node.delivered, 0u);
 }
 
-TEST_F(MemberStreamsTest, ASoleMemberIsACopyUntilItHasAnAddressOfItsOwn) {
-  run_at_address_ = 2;
-  Open("u1");
-  raftnode::Membership alone = sender_->group().membership();
-  alone.members.erase(2);
-  sender_->group().SetMembership(alone);
-  sender_->group().ForgetRemoved();
-  SendUntil([&] { return sender_->group().IsCopy(); });
-  alone.members[1].set_address(address());
-  sender_->group().SetMembership(alone);
-  EXPECT_FALSE(sender_->group().IsCopy());
-}
-
 TEST_F(MemberStreamsTest, MessagesReachTheNode) {
   Open("u1");
   SendUntilRises(receiver_->node.delivered);

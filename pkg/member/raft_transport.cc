@@ -203,7 +203,6 @@ class RaftTransport::Lane : public std::enable_shared_from_this<RaftTransport::L
     }
     if (sibling != nullptr) sibling->LeaveUnlessAt(run);
     shared_->on_answer(peer_, run);
-    if (run == shared_->self.run) Close();  // this process has reached itself
   }
 
   // Votes and entries must go to the same process.
@@ -239,7 +238,7 @@ class RaftTransport::Lane : public std::enable_shared_from_this<RaftTransport::L
       silent_looks_ = 0;
       if (std::exchange(leaving_, false) && !closed) OpenLocked();
     }
-    if (!closed && peer_.id != shared_->self.id) {
+    if (!closed) {
       Log(why);
       shared_->on_unreachable(peer_.id, why);
     }
@@ -336,12 +335,6 @@ void RaftTransport::SetPeers(std::vector<raftnode::Peer> peers, raft::Index memb
   for (const PeerLanes& lanes : added) {
     lanes.control->Start(lanes.appends);
     lanes.appends->Start(lanes.control);
-  }
-  // A sole member needs no votes, so no peer can keep its copy from leading.
-  if (to_self_ != nullptr) std::exchange(to_self_, nullptr)->Close();
-  if (peers_.empty() && !peers.empty() && !KDB_MUTANT(sole_copy_leads)) {
-    to_self_ = std::make_shared<Lane>(shared_, peers.front());
-    to_self_->Start({});
   }
 }
 

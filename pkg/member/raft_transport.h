@@ -122,8 +122,7 @@ class RaftTransport final : public raftnode::Transport {
 
   // Its connections run on the loop of `dialer`, which outlives the transport. `on_unreachable` is
   // called, from any thread, when messages to a peer were dropped (OK) or its stream ended: why.
-  // Streams end on the loop, and `on_answer` is called there. A member without peers dials its own
-  // address, so `on_answer` may name the member itself.
+  // Streams end on the loop, and `on_answer` is called there.
   RaftTransport(const TransportOptions& options, net::Dialer& dialer, MemberIdentity self,
                 const obs::Logger& logger, obs::Registry& metrics, OnUnreachable on_unreachable,
                 OnAnswer on_answer);
@@ -151,7 +150,6 @@ class RaftTransport final : public raftnode::Transport {
   std::shared_ptr<Shared> shared_;
   Mutex mu_;
   std::map<raft::NodeId, PeerLanes> peers_ ABSL_GUARDED_BY(mu_);
-  std::shared_ptr<Lane> to_self_ ABSL_GUARDED_BY(mu_);  // null if there are peers
 };
 
 }  // namespace kdb::member

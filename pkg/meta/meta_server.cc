@@ -14,6 +14,7 @@ namespace {
 constexpr int kLongCalls = 8;            // Join, Move, Bootstrap, ... at a time
 constexpr int kShortCalls = 2;           // Query and Report at a time
 constexpr size_t kMaxQueuedCalls = 256;  // waiting for either
+constexpr std::chrono::seconds kRelocationBarrier{1};
 
 member::ServerOptions WithKnownLevel(const MetaOptions& options) {
   member::ServerOptions server = options;
@@ -47,12 +48,12 @@ MetaServer::MetaServer(const MetaOptions& options, const member::Environment& en
                 [this](const catalog::BirthCertificate& certificate) {
                   return host().AcceptBirth(certificate);
                 }),
-      admin_service_(directory(), host(), address_check(), hub_, options.reconciler.finalize,
-                     options.version, env.logger, options.listen.tls),
+      admin_service_(directory(), host(), address_check(), hub_, relocation_,
+                     options.reconciler.finalize, options.version, env.logger, options.listen.tls),
       long_calls_(kLongCalls, kMaxQueuedCalls),
       short_calls_(kShortCalls, kMaxQueuedCalls),
       meta_service_({founding_, operations_, probe_, log_, hub_, long_calls_, short_calls_,
-                     env.metrics, options.proxy_admin}),
+                     env.metrics, address_check(), relocation_, options.proxy_admin}),
       succession_(env.fs, directory().path(), directory().identity().uuid, hub_, env.logger),
       abandoned_(env.metrics.AddGauge(
           "kdb_abandoned",
@@ -119,10 +120,22 @@ void MetaServer::OnMemberStarted() {
 
 std::optional<member::AddressCheck::Place> MetaServer::FindPlace() {
   std::optional<member::AddressCheck::Place> place = MemberServer::FindPlace();
-  if (const StatePtr state = hub_.Latest(); place && state != nullptr) {
+  if (!place) return place;
+  const bool relocating = relocation_.under_way();
+  // A catalog that is being replayed may lack groups.
+  if (relocating && !log_.Barrier(env().clock.Now() + kRelocationBarrier).ok()) {
+    place->obstacle = absl::UnavailableError("this meta server has moved, and does not lead yet");
+  }
+  if (const StatePtr state = hub_.Latest(); state != nullptr) {
     place->catalog = {state, &state->catalog()};
+    if (relocating) place->obstacle.Update(relocation_.CheckReports(state->catalog()));
   }
   return place;
+}
+
+void MetaServer::OnAddressProven() {
+  relocation_.End();
+  reconciler_.Kick();
 }
 
 }  // namespace kdb::meta

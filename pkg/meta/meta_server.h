@@ -14,6 +14,7 @@
 #include "pkg/meta/peer_probe.h"
 #include "pkg/meta/reconciler.h"
 #include "pkg/meta/recovery_service.h"
+#include "pkg/meta/relocation.h"
 #include "pkg/meta/rescue/rescue_service.h"
 #include "pkg/meta/state_hub.h"
 #include "pkg/meta/succession.h"
@@ -47,7 +48,7 @@ class MetaServer final : public member::MemberServer {
   void OnGossip(const catalog::Catalog& catalog);
   void NoteAbandoned();
   std::optional<member::AddressCheck::Place> FindPlace() override;
-  void OnAddressProven() override { reconciler_.Kick(); }
+  void OnAddressProven() override;
 
   absl::StatusOr<std::unique_ptr<member::Replica>> StartReplica(
       const datadir::Identity& identity, const raftnode::Options& raft,
@@ -68,6 +69,7 @@ class MetaServer final : public member::MemberServer {
   Operations operations_;
   PeerProbe probe_;
   Founding founding_;
+  Relocation relocation_{env().fs, directory().path(), env().logger};
   AdminService admin_service_;
   WorkerPool long_calls_, short_calls_;  // their threads use all of the above
   MetaService meta_service_;

@@ -259,9 +259,11 @@ grpc::ServerUnaryReactor* MetaService::Report(grpc::CallbackServerContext* conte
                                               const metapb::ReportRequest* request,
                                               metapb::ReportReply* reply) {
   return RunOn(parts_.short_calls, context, [this, request, reply](SteadyTime deadline) {
-    auto version = parts_.operations.Report(*request, deadline);
-    if (version.ok()) reply->set_catalog_version(*version);
-    return version.status();
+    const auto version = parts_.operations.Report(*request, deadline);
+    if (!version.ok()) return version.status();
+    reply->set_catalog_version(*version);
+    parts_.relocation.NoteReport(request->gid());
+    return absl::OkStatus();
   });
 }
 
@@ -289,13 +291,15 @@ MetaService::ConfirmUsers(grpc::CallbackServerContext* context) {
 grpc::ServerUnaryReactor* MetaService::Query(grpc::CallbackServerContext* context,
                                              const metapb::QueryRequest* request,
                                              metapb::QueryReply* reply) {
+  parts_.address_check.NoteCall(*context);
   return RunOn(parts_.short_calls, context, [this, request, reply](SteadyTime deadline) {
     return FillQuery(*request, deadline, reply);
   });
 }
 
 grpc::ServerWriteReactor<metapb::WatchReply>* MetaService::Watch(
-    grpc::CallbackServerContext*, const metapb::WatchRequest* request) {
+    grpc::CallbackServerContext* context, const metapb::WatchRequest* request) {
+  parts_.address_check.NoteCall(*context);
   return WatchStream::Start(parts_.hub, feed_, *request);
 }
 

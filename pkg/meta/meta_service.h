@@ -5,11 +5,13 @@
 #include <grpcpp/grpcpp.h>
 
 #include "absl/functional/any_invocable.h"
+#include "pkg/member/address_check.h"
 #include "pkg/meta/catalog_feed.h"
 #include "pkg/meta/catalog_log.h"
 #include "pkg/meta/founding.h"
 #include "pkg/meta/operations.h"
 #include "pkg/meta/peer_probe.h"
+#include "pkg/meta/relocation.h"
 #include "pkg/meta/worker_pool.h"
 #include "pkg/obs/metrics.h"
 #include "proto/meta.grpc.pb.h"
@@ -29,6 +31,8 @@ class MetaService final : public metapb::Meta::CallbackService {
     WorkerPool& long_calls;
     WorkerPool& short_calls;
     obs::Registry& metrics;
+    member::AddressCheck& address_check;
+    Relocation& relocation;
     bool proxy_admin = true;
   };
   explicit MetaService(const Parts& parts) : parts_(parts), feed_(parts.metrics) {}

@@ -58,9 +58,13 @@ void StateHub::Stop(const absl::Status& why) {
 }
 
 absl::Status StateHub::stopped() const {
-  const absl::Status proven = proof_();
+  const absl::Status why = ended();
+  return why.ok() ? proof_() : why;
+}
+
+absl::Status StateHub::ended() const {
   MutexLock lock(mu_);
-  return stopped_.ok() ? proven : stopped_;
+  return stopped_;
 }
 
 void StateHub::SetBehind(const absl::Status& why) {

@@ -49,6 +49,8 @@ class StateHub {
   void Stop(const absl::Status& why);
   // OK, or why the catalog must not be served or acted on.
   absl::Status stopped() const;
+  // OK, or the reason that Stop was given. A missing proof does not count.
+  absl::Status ended() const;
 
   // Not OK: this server does not follow its group, for this reason. Watchers are given what is here
   // and sent to another server, until it is OK again.

@@ -36,6 +36,7 @@ TEST(StateHubTest, CountsAsStoppedUntilTheAddressIsProven) {
   absl::Status proof = absl::UnavailableError("a copy");
   StateHub hub([&proof] { return proof; });
   EXPECT_EQ(hub.stopped(), proof);
+  EXPECT_EQ(hub.ended(), absl::OkStatus());
   proof = absl::OkStatus();
   EXPECT_EQ(hub.stopped(), absl::OkStatus());
   hub.Stop(absl::UnavailableError("removed"));

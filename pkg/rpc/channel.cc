@@ -133,7 +133,10 @@ std::shared_ptr<grpc::Channel> NewChannel(const std::string& address, const std:
   args.SetString("kdb.purpose", purpose);
   // One name may stand for all meta servers. A repeated call must reach another of them, because
   // the first may have lost its data and wait for that very call to replace it.
-  if (purpose == "meta" && IsName(address)) args.SetLoadBalancingPolicyName("round_robin");
+  // Likewise, only some of the kv servers behind one name may give out their catalog.
+  if ((purpose == "meta" || purpose == "catalog") && IsName(address)) {
+    args.SetLoadBalancingPolicyName("round_robin");
+  }
   const std::optional<std::string> target = TargetOf(address);
   // TLS checks the server's certificate against the authority.
   if (target.has_value()) args.SetString(GRPC_ARG_DEFAULT_AUTHORITY, address);

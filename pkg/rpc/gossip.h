@@ -42,8 +42,8 @@ struct GossipHost {
   std::function<void(const catalog::Catalog&)> on_catalog;
   // One of `peers` is fenced, and this member is not.
   std::function<void()> on_fenced_peer = [] {};
-  // A caller has reached this process by dialling `address`. From any thread.
-  std::function<void(std::string_view address, bool from_loopback)> on_dialled = [](auto, bool) {};
+  // The caller `peer`, as gRPC names it, has reached this process at `address`. From any thread.
+  std::function<void(std::string_view address, std::string_view peer)> on_dialled = [](auto...) {};
 };
 
 // The calls of proto/gossip.proto. They start on the gossip's executor, and return at once.

@@ -17,12 +17,6 @@ constexpr size_t kMaxGossipConnections = 64;
 // Less than a round, so that no round waits for gRPC's next attempt to connect.
 constexpr std::chrono::milliseconds kGossipRenewAfter{500};
 
-// Some versions of gRPC escape the brackets.
-bool IsLoopbackPeer(std::string_view uri) {
-  return uri.starts_with("ipv4:127.") || uri.starts_with("ipv6:[::1]") ||
-         uri.starts_with("ipv6:%5B::1%5D");
-}
-
 }  // namespace
 
 class GrpcGossip::Calls final : public GossipCalls {
@@ -90,13 +84,13 @@ class GrpcGossip::Calls final : public GossipCalls {
 
 class GrpcGossip::Service final : public gossippb::Gossip::CallbackService {
  public:
-  Service(rpc::Gossip& gossip, std::function<void(std::string_view, bool)> on_dialled)
+  Service(rpc::Gossip& gossip, decltype(GossipHost::on_dialled) on_dialled)
       : gossip_(gossip), on_dialled_(std::move(on_dialled)) {}
 
   grpc::ServerUnaryReactor* Ask(grpc::CallbackServerContext* context, const gossippb::View* request,
                                 gossippb::View* reply) override {
     const grpc::string_ref dialled = context->ExperimentalGetAuthority();
-    on_dialled_({dialled.data(), dialled.size()}, IsLoopbackPeer(context->peer()));
+    on_dialled_({dialled.data(), dialled.size()}, context->peer());
     *reply = gossip_.Answer(*request);
     return Succeed(context);
   }
@@ -115,7 +109,7 @@ class GrpcGossip::Service final : public gossippb::Gossip::CallbackService {
   }
 
   rpc::Gossip& gossip_;
-  const std::function<void(std::string_view, bool)> on_dialled_;
+  const decltype(GossipHost::on_dialled) on_dialled_;
 };
 
 GrpcGossip::GrpcGossip(GossipHost host, const tls::Policy& tls, obs::Logger logger)

@@ -14,7 +14,7 @@ class AdminService final : public member::MemberAdmin {
  public:
   // All references outlive the service.
   AdminService(const datadir::DataDirectory& directory,
-               member::MemberHost<member::GroupMember>& host, const member::AddressCheck& address,
+               member::MemberHost<member::GroupMember>& host, member::AddressCheck& address,
                const CatalogCache& catalog, const std::string& version, const obs::Logger& logger,
                const tls::Policy& tls = {})
       : MemberAdmin(directory, host, address, version, logger, tls), catalog_(catalog) {}

@@ -397,7 +397,7 @@ void KvReplica::OwnSlots(const kv::OwnSlots& own, absl::AnyInvocable<void(absl::
 
 raft::Term KvReplica::SettledTerm() const {
   const raft::Term term = leads_in_.load(std::memory_order_relaxed);
-  if (term == 0 || failed_ || group_.IsCopy()) return 0;
+  if (term == 0 || failed_) return 0;
   if (state_->stats().apply_level < shard::kFloor.groups) return 0;
   const raft::RaftStatus status = RaftStatus();
   const bool settled = status.role == raft::Role::kLeader && status.term == term &&

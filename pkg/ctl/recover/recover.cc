@@ -35,6 +35,9 @@ class MetaRecovery {
 
   absl::Status Run() {
     KDB_RETURN_IF_ERROR(Repeat([&] { return survey_.Start(args_.kv); }, options_.connect));
+    if (!args_.moved) {
+      KDB_RETURN_IF_ERROR(Repeat([&] { return survey_.CheckIsNoClone(args_.kv); }));
+    }
     absl::StatusOr<std::vector<NewMetaServer>> servers = IdentifyNewServers();
     const auto recovered = [&] {
       return servers.ok() && IsRecoveredOn(survey_.catalog(), *servers);

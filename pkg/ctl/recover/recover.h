@@ -16,6 +16,7 @@ struct RecoverArgs {
   std::vector<std::string> kv;    // some kv servers
   bool accept_data_loss = false;
   std::vector<uint64_t> lost = {};  // shard groups that lost their majority, too
+  bool moved = false;               // the servers in `kv` need not be at their members' addresses
 };
 
 // Prints the plan. Without `accept_data_loss` it then fails, and has changed nothing. The call can

@@ -1,6 +1,7 @@
 #include "pkg/ctl/recover/recovery_survey.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <utility>
@@ -8,6 +9,7 @@
 #include "pkg/base/damage.h"
 #include "pkg/base/status.h"
 #include "pkg/rpc/ask_leader.h"
+#include "pkg/rpc/channel.h"
 #include "pkg/shard/rescues.h"
 
 namespace kdb::ctl {
@@ -22,6 +24,7 @@ RecoverySurvey::RecoverySurvey(rpc::AdminClient& admin, std::string cluster_id)
     : admin_(admin),
       copies_(admin.tls()),
       sources_("recover", kMaxSources, admin.tls()),
+      seeds_("catalog", kMaxSources, admin.tls()),
       cluster_id_(std::move(cluster_id)) {}
 
 absl::Status RecoverySurvey::Start(const std::vector<std::string>& seeds) {
@@ -33,6 +36,24 @@ absl::Status RecoverySurvey::Start(const std::vector<std::string>& seeds) {
   if (catalog_.version() != 0) return FollowCatalog();
   return absl::UnavailableError(
       fmt::format("no server in --kv has a catalog: {}", std::string(first_error_.message())));
+}
+
+absl::Status RecoverySurvey::CheckIsNoClone(const std::vector<std::string>& seeds) {
+  std::vector<std::string> refusals;
+  for (const std::string& address : seeds) {
+    const auto seed = seeds_.To(address);
+    rpc::CallContext context(calls_, kCallTimeout);
+    shardpb::QueryReply reply;
+    const absl::Status served = rpc::FromServer(address, seed->stub->Query(&context, {}, &reply));
+    if (served.ok()) return absl::OkStatus();
+    refusals.emplace_back(served.message());
+  }
+  return absl::UnavailableError(fmt::format(
+      "no server in --kv is known to run at its member's address, so their disks may be copies; "
+      "nothing was changed. Name a member that has kept its address, and run this command on "
+      "another machine than that member's. If all have moved, and their old machines are gone for "
+      "good, add --moved ({})",
+      fmt::join(refusals, "; ")));
 }
 
 absl::Status RecoverySurvey::CheckServer(const std::string& address,

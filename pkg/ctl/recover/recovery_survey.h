@@ -28,6 +28,9 @@ class RecoverySurvey {
   // FAILED_PRECONDITION: one of `seeds` is no kv server, or belongs to another cluster.
   // UNAVAILABLE: none has a catalog.
   absl::Status Start(const std::vector<std::string>& seeds);
+  // UNAVAILABLE unless one of `seeds` has proven its address (pkg/member/address_check.h). A
+  // recovery from copied disks would stop the original cluster.
+  absl::Status CheckIsNoClone(const std::vector<std::string>& seeds);
   // Inspects all members, and asks the leader of each group that is not retired, abandoned or
   // `lost`. Groups without one are left out, and any other error is returned. It may find more
   // servers, and so a newer catalog. A repeated call also tries the silent servers again.
@@ -56,6 +59,7 @@ class RecoverySurvey {
   rpc::CopiesClient copies_;
   rpc::CallGroup calls_;
   rpc::Connections<backuppb::Source> sources_;
+  rpc::Connections<shardpb::Admin> seeds_;  // repeated calls take turns among a name's servers
   std::string cluster_id_;
   std::set<std::string> visited_;
   std::vector<std::string> silent_;  // visited, without an answer

@@ -534,8 +534,6 @@ inline constexpr Mutant kMutants[] = {
      Finder::kNetTest, 1, "NamesTest.OutsideKubernetesASourceCountsOnlyWhileAllLookUpsHaveFailed"},
     {"silent_stream_is_kept", "a dead stream waits for TCP's timeout", Finder::kMemberTest, 1,
      "RaftTransportTest.ASilentStreamIsDialledAgain"},
-    {"sole_copy_leads", "the copy of a group's only member serves", Finder::kMemberTest, 1,
-     "MemberStreamsTest.ASoleMemberIsACopyUntilItHasAnAddressOfItsOwn"},
     {"moved_name_keeps_channel", "a channel stays at an address that another pod has taken",
      Finder::kRpcTest, 1, "NameWatchTest.OnlyMovesSinceItsStartCount"},
 
