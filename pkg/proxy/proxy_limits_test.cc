@@ -154,6 +154,19 @@ TEST_F(ProxyServerTest, AWatchOverALimitStopsTheNextTransaction) {
   }
 }
 
+TEST_F(ProxyServerTest, MillionsOfWatchedKeysOrChannelsAreRefusedAtOnce) {
+  Start();
+  Client client(server_->port());
+  std::string names;
+  for (int i = 0; i < 1'000'001; ++i) names += "$1\r\na\r\n";
+  client.Send("*1000003\r\n$6\r\nPUBSUB\r\n$6\r\nNUMSUB\r\n" + names);
+  EXPECT_TRUE(client.ReadLine().ends_with("name fewer channels at once"));
+  client.Send("*1000002\r\n$5\r\nWATCH\r\n" + names + "MULTI\r\nEXEC\r\n");
+  EXPECT_EQ(client.ReadLine(), "-ERR one WATCH can name at most 1000000 keys; watch fewer keys");
+  EXPECT_EQ(client.ReadLine(), "+OK");
+  EXPECT_TRUE(client.ReadLine().starts_with("-EXECABORT "));
+}
+
 // Else who writes before it reads learns that the connection is gone, and not of its error.
 TEST_F(ProxyServerTest, AfterAProtocolErrorAClientMayFinishItsRequest) {
   Start();

@@ -87,6 +87,13 @@ bool Session::AllowsSubscribers(const redis::Command& command) {
 }
 
 void Session::StartPubsub(const redis::Command& command, ArgSpan args, uint64_t number) {
+  // Each name takes about 100 bytes here, and again in every group that is asked.
+  constexpr size_t kMostPubsubWords = 1'000'000;
+  if (args.size() > kMostPubsubWords) {
+    return Complete(number, resp::ErrorReply(fmt::format(
+                                "ERR '{}' can have at most {} words; name fewer channels at once",
+                                command.name, kMostPubsubWords)));
+  }
   served_ = true;
   if (subscriber_ == nullptr) {
     subscriber_ =

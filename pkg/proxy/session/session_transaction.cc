@@ -1,5 +1,7 @@
 // MULTI, WATCH, EXEC and their like for a session. Commands of shards go to their group as one
 // step; those that the proxy answers itself run when that step is done.
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -13,6 +15,9 @@ namespace {
 
 // Redis's words, and its rule: the others of pub/sub may be queued.
 constexpr char kNoShardChannels[] = "-ERR SSUBSCRIBE isn't allowed for a DENY BLOCKING client\r\n";
+// This many different keys never fit into kMaxQueuedBytes. Asking for their versions first would
+// take several times that memory.
+constexpr size_t kMostKeysOfWatch = 1'000'000;
 
 }  // namespace
 
@@ -33,6 +38,10 @@ void Session::Queue(const redis::Command& command, const resp::Args& args) {
 // The next command waits for the versions: it may be what they are to be compared with.
 void Session::Watch(const redis::Command& command, const resp::Args& args) {
   if (transaction_.open()) return Refuse(&command, "ERR WATCH inside MULTI is not allowed");
+  if (args.size() - 1 > kMostKeysOfWatch) {
+    return Refuse(&command, fmt::format("ERR one WATCH can name at most {} keys; watch fewer keys",
+                                        kMostKeysOfWatch));
+  }
   served_ = true;
   const uint64_t number = OpenReply(&command);
   NextReplyMode();
