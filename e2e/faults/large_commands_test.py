@@ -1,8 +1,9 @@
 """Random large commands of every family keep a kv server within the default pod's memory, with warm caches and an event stream.
 
 Each server has a control group of 512 MiB, if this machine permits one. A command that is refused is sent again with fewer elements,
-so the test finds nearly the largest one that runs."""
+so the test finds nearly the largest one that runs. Eight connections then send that one at the same time."""
 
+import concurrent.futures
 import contextlib
 import itertools
 import random
@@ -21,6 +22,7 @@ PLAIN, STREAMED, WARM = 0, 3, 1  # databases
 LIMITS = (b"op-memory", b"too large", b"steps", b"MiB", b"instruction")  # an error has to name one of these
 SHRINK, MOST_TRIES = 0.75, 12
 DRAWS_OF_QUICK_RUN = 4
+CONNECTIONS = 8
 IN_POD = ["env", f"KDB_MEMORY_LIMIT={POD_MIB}MiB"]
 
 
@@ -88,6 +90,21 @@ def largest_accepted(client, case, times):
     return 0
 
 
+def send_together(port, database, commands):
+    """Returns the first error of each connection that has got one. The commands of the others may be its cause."""
+    data, ready = b"".join(command(*args) for args in commands), threading.Barrier(CONNECTIONS, timeout=PATIENCE_S)
+
+    def send(_):
+        with Client(port, instrumented.seconds(2 * PATIENCE_S)) as client:
+            client.run("SELECT", database)
+            ready.wait()
+            client.send(data)
+            return [reply[:80] for reply in (client.raw_reply() for _ in commands) if reply.startswith(b"-")][:1]
+
+    with concurrent.futures.ThreadPoolExecutor(CONNECTIONS) as pool:
+        return [error for errors in pool.map(send, range(CONNECTIONS)) for error in errors]
+
+
 def measured(pods, title, work):
     """Runs `work`, and returns the title if a server has needed too much memory."""
     servers = [*pods.groups[1], *pods.proxies]
@@ -103,7 +120,7 @@ def measured(pods, title, work):
     return [title] if max(peak.mib.values()) > instrumented.memory(POD_MIB) else []
 
 
-def play(pods, client, name, seed):
+def play(pods, client, name, seed, together):
     rng = random.Random(f"{name} {seed}")
     database = STREAMED if name == "keys_with_events" else rng.choice([PLAIN, STREAMED])
     times, notifies = rng.choice([1, 2]), rng.random() < 0.25
@@ -113,20 +130,24 @@ def play(pods, client, name, seed):
     def work():
         with subscriber(client, pods.proxies[0].port) if notifies else contextlib.nullcontext():
             count = largest_accepted(client, case, times)
+            errors = send_together(pods.proxies[0].port, database, case.make(count)) if together and count else []
+            if len(errors) == CONNECTIONS:
+                raise Failure(f"no connection of {CONNECTIONS} has succeeded: {errors}")
             if case.expires:
                 wait_for("the expiry", lambda: int(client.run("DBSIZE")[1:]) <= (database == STREAMED), PATIENCE_S, step=0.1)
         client.run("FLUSHDB")
         client.run("DBSIZE")  # waits until the writes have reached the engine
-        return f"{count} of {case.count} run"
+        return f"{count} of {case.count} run" + f", also from {CONNECTIONS} connections with the errors {errors}" * together
 
     return measured(pods, f"{name}:{seed}, database {database}, {times}x{', notified' * notifies}: {case.title}", work)
 
 
 def draws(test, names):
+    """Returns each draw's family and number, and whether several connections send it. That takes long, so a quick run does it once."""
     if test.args.cases:
-        return [case.split(":") for case in test.args.cases]
+        return [(*case.split(":"), True) for case in test.args.cases]
     drawn = names * test.args.rounds if test.args.rounds else test.random.sample(names[1:], DRAWS_OF_QUICK_RUN) + names[:1]
-    return [(name, test.random.randrange(1 << 20)) for name in drawn]
+    return [(name, test.random.randrange(1 << 20), test.args.rounds > 0 or name == names[0]) for name in drawn]
 
 
 def stays_within_memory(test):
@@ -137,7 +158,7 @@ def stays_within_memory(test):
             if errors := errors_of(client, [("SELECT", STREAMED), ("CONFIG", "SET", "notify-keyspace-stream", "events CLASSES An"), ("SELECT", WARM)]):
                 raise Failure(f"cannot set the rule: {errors}")
             fill_caches(client)
-            over = [title for name, seed in draws(test, list(large_commands.families(client))) for title in play(pods, client, name, seed)]
+            over = [title for draw in draws(test, list(large_commands.families(client))) for title in play(pods, client, *draw)]
             kill(pods.groups[1])
             for server in pods.groups[1]:
                 server.start()
