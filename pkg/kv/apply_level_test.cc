@@ -69,6 +69,17 @@ TEST_F(ApplyLevelTest, ALevelIsRaisedForEver) {
   EXPECT_THAT(older.ToString(), HasSubstr("apply level 2"));
 }
 
+TEST_F(ApplyLevelTest, AReadAnswersByTheLevelInForce) {
+  log_.Add(EntryKind::kRaiseLevel, EncodeRaiseLevel(kLagLevel - 1));
+  Apply();
+  Run("XADD s 1-0 f v");
+  Run("XGROUP CREATE s g $ ENTRIESREAD 9");
+  EXPECT_THAT(Read("XINFO GROUPS s"), HasSubstr("entries-read\r\n:9\r\n"));
+  log_.Add(EntryKind::kRaiseLevel, EncodeRaiseLevel(kLagLevel));
+  Apply();
+  EXPECT_THAT(Read("XINFO GROUPS s"), HasSubstr("entries-read\r\n:1\r\n"));
+}
+
 TEST_F(ApplyLevelTest, AKnownLevelIsNoNews) {
   log_.Add(EntryKind::kRaiseLevel, EncodeRaiseLevel(kApplyLevel));
   EXPECT_EQ(*DecodeRaiseLevel(Apply()), kApplyLevel);

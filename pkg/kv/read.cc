@@ -8,6 +8,7 @@
 #include "pkg/kv/op_runner.h"
 #include "pkg/kv/shard_state.h"
 #include "pkg/redis/runs_script.h"
+#include "pkg/shard/feature_versions.h"
 
 namespace kdb::kv {
 namespace {
@@ -214,6 +215,8 @@ absl::StatusOr<ReadResult> ShardState::ReadView(std::string_view bytes, uint64_t
             .quick = options.quick,
             .memory_only = UsesOnlyMemory(options.on_miss),
             .is_late = absl::FunctionRef<bool()>(is_late),
+            // Until finalization, a read answers as it would on the previous release.
+            .level = std::max(view.level, shard::kFloor.groups),
             .now_ms = now,
             .hold = view.hold,
             .calendar = options.calendar};
