@@ -19,7 +19,7 @@ from e2e.harness.two_groups import expect
 from e2e.releases.cluster_test import HERE, check_cluster, started
 from e2e.releases.contents import flushed, unflushed
 from e2e.releases.demotion import demote_and_undo
-from e2e.releases.loads import BRIEF, HIGH, LOW, SETUP, STEADY_DATABASES, TAGS
+from e2e.releases.loads import BRIEF, HIGH, LOW, SETUP, STEADY_DATABASES, TAGS, as_finalized
 from e2e.releases.raise_test import check_kept, kept_groups
 from e2e.releases.sharing import check_sharing, limits, write_sharing
 from e2e.releases.stored import write, write_collections
@@ -322,7 +322,7 @@ class Rehearsal:
         else:
             self.upgrade.await_waiting("delay")
         self.say(f"after a crash {moment}, the whole cluster is {'' if finalized else 'not '}finalized")
-        expect_keys(f"after a crash {moment}", self.read(), before)
+        expect_keys(f"after a crash {moment}", self.read(), as_finalized(before) if finalized else before)
         self.traffic.branch(self.cluster.proxies[0].port).check()
         self.compare_replicas()
         kill(self.cluster.servers)

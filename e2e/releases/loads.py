@@ -4,7 +4,9 @@ A load returns the commands of its step n, each with the reply that the steps 1 
 the next step. Each load has its own connection, and must work with both releases.
 """
 
+import copy
 from collections.abc import Callable
+from typing import Any
 
 from e2e.harness.ledger import key_in_slot
 from e2e.harness.two_groups import OK, QUEUED
@@ -60,6 +62,16 @@ def lags(n: int) -> Step:
     return [(("XADD", key, "MAXLEN", 1, entry, "f", "v"), entry),
             (("XGROUP", "CREATE" if n == 1 else "SETID", key, "g", "$", "ENTRIESREAD", 9), OK),
             (("XSETID", key, entry, "ENTRIESADDED", 1), OK)]
+
+
+def as_finalized(keys: dict[tuple[int, bytes], Any]) -> dict[tuple[int, bytes], Any]:
+    """Returns the result of keys_of() as feature version 16 shows it: the group of lags() has read the one entry that was added."""
+    keys = copy.deepcopy(keys)
+    _, _, stream = keys[0, f"{MOVED}lagging".encode()]
+    [group] = dict(stream)[b"groups"]
+    for name, value in ((b"entries-read", b":1"), (b"lag", b":0")):
+        group[group.index(name) + 1] = value
+    return keys
 
 
 def queues(n: int) -> Step:
